@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from analytics.charts.units import duration
+from analytics.charts.units import duration, format_metric, metric_unit
 from app.client.errors import ApiError, Unreachable
 from app.client.run_summary import is_heartbeat_run, is_workflow_run, progress_words, takes_change
 from app.console.page import Page
@@ -18,14 +18,19 @@ from app.console.widgets.differences import differences_table
 from app.console.widgets.format import localize_timestamps, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
+from pages.executions.failure import show_cause, show_new_lines
 from pages.executions.run_output import run_output
-from pages.executions.run_table import FAILED, OPEN, failure_line
+from pages.executions.run_table import FAILED, OPEN, warnings_label
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Run", ":material/receipt_long:", 10, "Runs", hidden=True)
 RECENT_RUNS = 6
+VALUES_SHOWN = 8
+VALUE_CHARS = 400
+VALUES_HEIGHT_PX = 280
+"""Metrics or outputs beyond either limit scroll in a box of this height."""
 EFFECTS = {
     "failure": (
         "Injected by the chaos experiment **{}**. This failure does not reflect the target's "
@@ -56,6 +61,7 @@ def render(console: Console) -> None:
         st.warning(f"Attempts are missing: {plain(missing)}", icon=":material/warehouse:")
     left, right = st.columns([2.6, 1])
     with left:
+        new_lines = st.container() if execution["status"] in FAILED else left
         run_output(console, execution)
         if (label := imported_under(execution)) is not None:
             st.caption(
@@ -67,12 +73,15 @@ def render(console: Console) -> None:
                 st.code(json.dumps(execution["request"], indent=2), language="json")
                 st.caption("Secrets are redacted.")
     with right:
+        _reported_values(execution)
         _details(console, execution)
     with left:
         _related_runs(console, execution)
         comments(console, f"run/{identity}", execution["namespace"])
     with right:
         _recent_runs(console, execution)
+    with new_lines:  # last, because comparing large logs takes seconds
+        show_new_lines(console, execution)
 
 
 @st.fragment(run_every="1s")
@@ -180,7 +189,7 @@ def _cancel(console: Console, identity: str) -> None:
 
 
 def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
-    """Show a run's status and the reason for it, and the error line of a failed run."""
+    """Show a run's status and the reason for it, the cause of a failure, and any warnings."""
     error = execution["error"]
     reason = (execution["reason"] or "").removeprefix("its attempt failed, the last with: ")
     if error and error in reason:
@@ -189,7 +198,10 @@ def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
     headline, *notes = [
         plain(localize_timestamps(text, zone)) for text in (error, reason) if text
     ] or [""]
-    parts = [status_badge(execution["status"]), headline, *(f":gray[{note}]" for note in notes)]
+    warnings = execution.get("warnings", [])
+    badge = f":orange-badge[{warnings_label(execution)}]" if warnings else ""
+    parts = [status_badge(execution["status"]), badge, headline]
+    parts += (f":gray[{note}]" for note in notes)
     with st.container(key="run_outcome", gap="xsmall"):
         with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(" &nbsp; ".join(filter(None, parts)), width="content")
@@ -198,8 +210,41 @@ def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
                 console.link(
                     "Show suggested fixes", "job", id=execution["job_id"], job_tab="Troubleshoot"
                 )
-        if line := failure_line(execution):
-            st.markdown(f":red[**{plain(line)}**]")
+        show_cause(execution)
+        if warnings:
+            st.warning("  \n".join(map(plain, warnings)), icon=":material/warning:")
+
+
+def _reported_values(execution: types.ExecutionDetail) -> None:
+    """Show the metrics of a run's last attempt, and then its other outputs."""
+    attempts = execution.get("attempts_detail", [])
+    outputs = attempts[-1].get("outputs", {}) if attempts else {}
+    metrics = execution.get("metrics", {})
+    groups = {
+        "Metrics": {name: _metric_text(name, value) for name, value in metrics.items()},
+        "Outputs": {name: text for name, text in outputs.items() if name not in metrics},
+    }
+    for title, values in groups.items():
+        if values:
+            with card(title, key=f"run_{title.lower()}"):
+                rows = {plain(name): plain(text) or "–" for name, text in values.items()}
+                is_long = len(rows) > VALUES_SHOWN or sum(map(len, rows.values())) > VALUE_CHARS
+                with st.container(height=VALUES_HEIGHT_PX if is_long else "content", border=False):
+                    st.table(rows, border="horizontal", alt=f"{title} of the run")
+
+
+def _metric_text(name: str, value: float) -> str:
+    """Format a metric in its unit. A plain number keeps all its digits."""
+    unit = metric_unit(name)
+    return f"{value:,.15g}" if unit == "number" else format_metric(value, unit)
+
+
+def _resource_use(execution: types.ExecutionDetail) -> dict[str, str]:
+    measured = [
+        ("CPU time", execution.get("cpu_ms"), "ms"),
+        ("Peak memory", execution.get("peak_memory_bytes"), "bytes"),
+    ]
+    return {name: format_metric(value, unit) for name, value, unit in measured if value is not None}
 
 
 def _details(console: Console, execution: types.ExecutionDetail) -> None:
@@ -209,6 +254,7 @@ def _details(console: Console, execution: types.ExecutionDetail) -> None:
             "Started": console.time_of(execution, execution["started_at"]),
             "Ended": console.time_of(execution, execution["completed_at"]),
             "Duration": duration(execution["duration"] if execution["completed_at"] else None),
+            **_resource_use(execution),
             "Attempts": str(execution["attempts"]),
             "Trigger": execution["trigger"],
             "Namespace": plain(execution["namespace"]),
@@ -236,9 +282,12 @@ def _recent_runs(console: Console, execution: types.ExecutionDetail) -> None:
     with card("Latest runs", "of this job", key="recent_runs"), st.container(gap=None):
         for run in runs:
             label = f"{status_badge(run['status'])} {console.time_of(run, run['scheduled_time'])}"
+            if run.get("warnings"):
+                label += " :orange[:material/warning:]"
             if run["id"] == execution["id"]:
                 label += " · **this run**"
-            if st.button(label, type="tertiary", key=f"recent_{run['id']}"):
+            hint = warnings_label(run) or None
+            if st.button(label, type="tertiary", key=f"recent_{run['id']}", help=hint):
                 console.go("execution", id=run["id"])
 
 

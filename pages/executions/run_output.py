@@ -1,19 +1,21 @@
-"""The output or response of a run's attempts, with search and download."""
+"""The log or response of a run's attempts, with its download."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
+from analytics.charts.units import format_metric
 from app.client.errors import ApiError, Unreachable
-from app.client.run_summary import answer_words, is_call, runs_a_command
+from app.client.run_summary import answer_words, is_call, is_workflow_run
 from app.console.session import Console
+from app.console.widgets.downloads import collect_download
 from app.console.widgets.format import injected, plain
 from engine.core.english import counted
-from engine.model.runs.cause import LOG_METHODS
 from engine.model.runs.log_text import plain_lines
+from pages.executions.log_viewer import END, log_viewer, number_in_url
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -21,60 +23,79 @@ if TYPE_CHECKING:
 HEIGHT_PX: Final = 460
 SHORT_LINES_MAX: Final = 20
 SHORT_CHARS_MAX: Final = 1_500
-"""Output within both limits is shown whole. Longer output scrolls in a box of `HEIGHT_PX`."""
-
-
-def method_of(execution: types.ExecutionDetail) -> str:
-    """Return the method of a run's request, or "" if the request is not known."""
-    return execution["request"]["method"] if execution["request"] else ""
+"""A text within both limits is shown whole. A longer one scrolls in a box of `HEIGHT_PX`."""
+DOWNLOAD_BYTES_MAX: Final = 50 << 20
+"""The largest log that the console offers, because it holds a download in memory."""
 
 
 def run_output(console: Console, execution: types.ExecutionDetail) -> None:
-    """Show the output of the latest attempt or the selected one, and follow a running command."""
-    is_live = execution["status"] == "running" and runs_a_command(execution)
+    """Show the output of the latest attempt or the one in the URL, and follow a running one."""
+    is_live = execution["status"] == "running" and _has_log(execution)
     st.fragment(_card, run_every="1s" if is_live else None)(console, execution)
 
 
+def _has_log(execution: types.ExecutionDetail) -> bool:
+    return not is_call(execution) and not is_workflow_run(execution)
+
+
 def _card(console: Console, execution: types.ExecutionDetail) -> None:
-    identity, is_log = execution["id"], method_of(execution) in LOG_METHODS
+    identity, has_log = execution["id"], _has_log(execution)
     attempts = {attempt["attempt"]: attempt for attempt in execution.get("attempts_detail", [])}
     running = [execution["attempts"]] if execution["status"] == "running" else []
     with st.container(border=True, key="card_output", gap="xsmall"):
         toolbar = st.container(horizontal=True, vertical_alignment="center")
         with toolbar:
-            st.markdown("**Output**" if is_log else "**Response**", width="stretch")
+            st.markdown("**Output**" if has_log else "**Response**", width="stretch")
             number = _select_attempt(identity, {*attempts, *running})
         attempt = attempts.get(number)
-        if attempt:
-            _attempt_summary(console, execution, attempt)
-            text = attempt["response"]
-        elif number:
-            text = _live_output(console, execution)
-        else:  # imported, or its attempts are not available
-            text = execution["response"]
-        if lines := plain_lines(text):
-            with toolbar:
-                query = _search_and_download(identity, number, text)
-            show_lines(lines, query, key=f"output_{identity}_{number}", at_end=is_log)
-        elif attempt or not number:
-            st.caption("There is no output." if is_log else "There is no response body.")
+        with st.container(gap="xsmall"):
+            if attempt:
+                _attempt_summary(console, execution, attempt)
+            elif number:
+                st.markdown(f":gray[Attempt {number} · running · {plain(execution['node_id'])}]")
+        # Without a number, the run was imported, or its attempts are not available.
+        response = attempt["response"] if attempt else "" if number else execution["response"]
+        if has_log:
+            cause = attempt and attempt.get("cause_line_number")
+            try:
+                log = log_viewer(console, execution, number, number_in_url("line") or cause or END)
+            except (ApiError, Unreachable) as error:
+                st.caption(f"The log cannot be read: {plain(str(error))}")
+                show_text(response, key=f"output_{identity}_{number}", at_end=True)
+            else:
+                _log_download(console, toolbar, identity, log)
+        elif response.strip():
+            _download_button(toolbar, identity, number, response)
+            show_text(response, key=f"output_{identity}_{number}", at_end=False)
+        else:
+            is_waiting = number and not attempt
+            st.caption("Waiting for the result." if is_waiting else "There is no response body.")
         if attempt and attempt["steps"]:
             _steps(attempt)
 
 
 def _select_attempt(identity: str, numbers: set[int]) -> int:
     """Return the number of the attempt to show, by default the latest. 0 if there is none."""
-    latest = max(numbers, default=0)
-    if len(numbers) <= 1:
-        return latest
-    return st.selectbox(
-        "Attempt",
-        sorted(numbers, reverse=True),
-        format_func=lambda number: f"Attempt {number} of {latest}",
-        key=f"attempt_{identity}_{latest}",  # a new attempt resets the selection
-        label_visibility="collapsed",
-        width=160,
-    )
+    latest, wanted = max(numbers, default=0), number_in_url("attempt")
+    number = wanted if wanted in numbers else latest
+    key = f"attempt_{identity}"
+
+    def choose() -> None:
+        st.query_params.pop("line", None)
+        st.query_params["attempt"] = str(st.session_state[key])
+
+    if len(numbers) > 1:
+        st.session_state[key] = number
+        st.selectbox(
+            "Attempt",
+            sorted(numbers, reverse=True),
+            format_func=lambda number: f"Attempt {number} of {latest}",
+            key=key,
+            on_change=choose,
+            label_visibility="collapsed",
+            width=160,
+        )
+    return number
 
 
 def _attempt_summary(
@@ -95,66 +116,43 @@ def _attempt_summary(
         st.markdown(f":red[{plain(attempt['error'])}]")
 
 
-def _live_output(console: Console, execution: types.ExecutionDetail) -> str:
-    """Show the state of the running attempt, and return what it has written so far."""
-    st.markdown(f":gray[Attempt {execution['attempts']} · running · {plain(execution['node_id'])}]")
-    if not runs_a_command(execution):
-        st.caption("Waiting for the result.")
-        return ""
-    try:
-        output = console.client.executions.read_output(execution["id"])
-    except (ApiError, Unreachable):
-        st.caption("The output cannot be read at the moment. Trying again.")
-        return ""
-    if output["attempt"] != execution["attempts"] or not output["text"]:
-        st.caption("No output yet. Live output is available on the node that runs the command.")
-        return ""
-    if output["missed"]:
-        st.caption("Only the latest output is shown while the command runs.")
-    return output["text"]
+def _log_download(console: Console, toolbar: Any, identity: str, log: types.LogLines) -> None:
+    """Offer a log's download, or the command that saves a large one, or say that it is empty."""
+    number, size = log["attempt"], log["size_bytes"]
+    if size > DOWNLOAD_BYTES_MAX:
+        with toolbar.popover("Download", icon=":material/download:", key="output_command"):
+            st.caption(f"This log has {format_metric(size, 'bytes')}. Save it with this command:")
+            command = f"chronosctl run logs {identity} --attempt {number} > run.log"
+            st.code(command, language=None, wrap_lines=True)
+    elif size:
+        path, query = f"/api/v1/executions/{identity}/logs/download", {"attempt": number or None}
+        download = console.client.download
+        _download_button(toolbar, identity, number, lambda: collect_download(download(path, query)))
+    elif not log["notice"]:
+        st.caption("No output yet." if log["state"] == "running" else "There is no output.")
 
 
-def _search_and_download(identity: str, number: int, text: str) -> str:
-    """Show the search box and the download button, and return the search text."""
-    query = st.text_input(
-        "Search the output",
-        key=f"output_search_{identity}",
-        type="search",
-        placeholder="Search",
-        live=True,
-        label_visibility="collapsed",
-        width=180,
-    )
-    st.download_button(
+def _download_button(toolbar: Any, identity: str, number: int, data: Any) -> None:
+    toolbar.download_button(
         "Download",
-        text,
+        data,
         f"{identity}-attempt-{number}.log" if number else f"{identity}.log",
         "text/plain",
         key="output_download",
         on_click="ignore",
         icon=":material/download:",
     )
-    return query
 
 
-def show_lines(lines: list[str], query: str, *, key: str, at_end: bool) -> None:
-    """Show all lines, or those that contain `query` together with their line numbers."""
-    if query:
-        total, term = len(lines), query.casefold()
-        lines = [
-            f"{number:>{len(str(total))}}: {line}"
-            for number, line in enumerate(lines, 1)
-            if term in line.casefold()
-        ]
-        st.caption(f"Found in {len(lines):,} of {counted(total, 'line')}")
-    if not lines:
+def show_text(text: str, *, key: str, at_end: bool) -> None:
+    """Show a stored response or excerpt, without colours and control characters."""
+    if not (lines := plain_lines(text)):
         return
-    text = "\n".join(lines)
     is_long = len(lines) > SHORT_LINES_MAX or len(text) > SHORT_CHARS_MAX
     with st.container(
         height=HEIGHT_PX if is_long else "content", border=False, autoscroll=at_end, key=key
     ):
-        st.code(text, language=None, wrap_lines=True)
+        st.code("\n".join(lines), language=None, wrap_lines=True)
 
 
 def _steps(attempt: types.AttemptDetail) -> None:

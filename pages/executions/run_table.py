@@ -29,6 +29,8 @@ from app.console.table import (
 from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import RunFilter
+from engine.core.english import counted
+from engine.model.runs.failure_text import beyond_error
 from pages.executions.rerun import rerun_dialog, rerun_obstacle
 
 if TYPE_CHECKING:
@@ -75,10 +77,13 @@ def run_table(console: Console, runs: RunFilter, *, of_one_job: bool = False) ->
 
 def failure_line(run: types.Execution) -> str:
     """Return what a failed run's cause adds to its error, such as a line of its log."""
-    line, error = run.get("cause_line", ""), " ".join(run["error"].split())
-    if run["status"] not in FAILED or line.removesuffix("…") in error:
-        return ""
-    return line.removeprefix(f"{error}: ")
+    return beyond_error(run["error"] or run["reason"], run.get("cause_line", ""))
+
+
+def warnings_label(run: types.Execution) -> str:
+    """Return the number of a run's warnings, as in "2 warnings", or "" if it has none."""
+    warnings = run.get("warnings")
+    return counted(len(warnings), "warning") if warnings else ""
 
 
 def duration_ns(run: types.Execution) -> int | None:
@@ -112,10 +117,13 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
     def status(run: types.Execution) -> Cell:
         label = "missed" if run.get("outcome") == "missed" else run["status"]
         rerun = [badge("repeated", "gray")] if run["replay_count"] else []
-        return lines([badge(label), *rerun], TRIGGERS.get(run["trigger"], run["trigger"]))
+        warnings = [badge(warnings_label(run), "orange")] if run.get("warnings") else []
+        trigger = TRIGGERS.get(run["trigger"], run["trigger"])
+        return lines([badge(label), *warnings, *rerun], trigger)
 
     def reason(run: types.Execution) -> Cell:
-        return lines(cause(run, console.zone_of(run)), failure_line(run))
+        summary, warning = cause(run, console.zone_of(run)), next(iter(run.get("warnings", ())), "")
+        return lines(summary, failure_line(run) or warning) if summary else warning
 
     def lateness(run: types.Execution) -> Cell:
         return milliseconds(run.get("lateness_ms") if run["trigger"] == "schedule" else None)

@@ -1,4 +1,4 @@
-"""The job page's Runs tab, which lists the job's runs."""
+"""The job page's Runs tab, which lists the job's runs and searches their logs."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.live import showing_errors
 from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import ALL_TIME, time_range_control
+from pages.executions.log_search import log_matches
 from pages.executions.run_table import STATUSES, run_table
 from pages.jobs.definition import protocol_of
 
@@ -25,5 +27,17 @@ def runs_tab(console: Console, job: types.Job) -> None:
         st.space("stretch")
         if protocol_of(job) != "heartbeat" and console.may("backfill:create", job["namespace"]):
             console.link("Start a backfill", "catch_up", job=f"{job['namespace']}/{job['name']}")
+        text = st.text_input(
+            "Search the logs",
+            key="job_log_search",
+            bind="query-params",
+            type="search",
+            placeholder="Search the logs",
+            label_visibility="collapsed",
+            width=200,
+        )
         period = time_range_control(console, ALL_TIME, all_time=True)
+    if text:
+        with st.container(), showing_errors():
+            log_matches(console, job, text, period)
     run_table(console, RunFilter(period, job=job["id"], status=status or ""), of_one_job=True)

@@ -8,13 +8,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from analytics.charts.units import milliseconds
+from analytics.charts.units import format_metric, milliseconds
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from engine.model.runs.cause import LOG_METHODS, cause_in_response
-from engine.model.runs.log_text import plain_lines
-from pages.executions.run_output import show_lines
+from pages.executions.run_output import show_text
 from pages.replay.replay_session import ReplaySession
 
 if TYPE_CHECKING:
@@ -30,6 +29,8 @@ _LABELS: Final = {
     "connect_us": "Connection",
     "tls_us": "TLS handshake",
     "cpu_us": "CPU time",
+    "memory_bytes": "Peak memory",
+    "bytes": "Size",
     "http": "HTTP version",
 }
 
@@ -57,6 +58,9 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
             console.link("Replay this step", "replay", id=step_run)
     if state["response"] and step["kind"] != "response" and not is_workflow:
         with card("Output" if is_command else "Response", key="replay_response"):
+            if is_command and session.run_id:
+                attempt = str(step["attempt"])
+                console.link("Open the whole log", "execution", id=session.run_id, attempt=attempt)
             _recorded_fields(state["response"], key="response")
     if isinstance(request, dict) and step["kind"] != "request":
         with card("Command" if is_command else "Request", key="replay_request"):
@@ -80,8 +84,8 @@ def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
     ]
     if facts:
         st.markdown(" &nbsp; &nbsp; ".join(facts))
-    if lines := plain_lines(str(detail.get("body") or "")):
-        show_lines(lines, "", key=f"replay_body_{key}", at_end="exit_status" in detail)
+    body = str(detail.get("body") or "")
+    show_text(body, key=f"replay_body_{key}", at_end="exit_status" in detail)
     for name in ("inputs", "headers"):
         if detail.get(name):
             with st.expander(name.capitalize(), expanded=name == "inputs", type="compact"):
@@ -90,11 +94,13 @@ def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
 
 
 def _fact(name: str, value: Any) -> str:
-    """Format a recorded value after its label, with a unit if it is a duration."""
+    """Format a recorded value after its label, with a unit if it is a duration or a size."""
     stem, _, unit = name.rpartition("_")
     label, text = name, str(value)
     if unit in ("us", "ms") and isinstance(value, int | float):
         label, text = stem, milliseconds(value / 1000 if unit == "us" else value)
+    elif unit == "bytes" and isinstance(value, int):
+        text = format_metric(value, unit)
     return f":gray[{plain(_LABELS.get(name, label.replace('_', ' ').capitalize()))}] {plain(text)}"
 
 

@@ -15,6 +15,8 @@ from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import show_file_problems
 from app.features.replay.downloads import download_session
 from engine.core.errors import InvalidDocument
+from pages.executions.failure import show_cause, show_new_lines
+from pages.executions.run_table import FAILED
 from pages.replay.comparison import compare_button, comparison, has_steps
 from pages.replay.inspector import expressions, step_details
 from pages.replay.replay_session import ReplaySession
@@ -78,6 +80,12 @@ def _replay(console: Console, session: ReplaySession) -> None:
         reason = reason.removeprefix("its attempt failed, the last with: ")
         status = run["status"] if str(run["status"]).isalpha() else "unknown"  # a file is untrusted
         st.markdown(f"{status_badge(status)} &nbsp; {plain(reason)}")
+        if status in FAILED and session.run_id:
+            detail = console.client.executions.read(session.run_id)
+            show_cause(detail)
+            show_new_lines(console, detail)
+        elif line := run.get("cause_line"):
+            st.markdown(f":red[**{plain(str(line))}**]")
     if other and session.run_id:
         with notices:
             comparison(console, session, run, other)

@@ -17,6 +17,7 @@ from app.console.widgets.layout import card, confirm_button, header
 from app.console.widgets.run_inputs import changed_inputs
 from engine.model.runs.log_text import plain_lines
 from engine.model.workflows.workflow_document import as_workflow
+from pages.executions.failure import show_cause
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
 from pages.workflows.editor import PAGE, edit_step_link
@@ -202,12 +203,14 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
 
 
 def _end_of_output(console: Console, identity: str) -> None:
-    """Show the last lines of the log or response of a step's run."""
+    """Show the cause of a step's failure, and the last lines of its log or response."""
     try:
-        lines = plain_lines(console.client.executions.read(identity)["response"])
+        run = console.client.executions.read(identity)
     except ApiError as error:
         st.caption(f"The output cannot be read: {plain(error.message)}")
         return
+    show_cause(run)
+    lines = plain_lines(run["response"])
     if tail := "\n".join(lines[-LOG_LINES_SHOWN:])[-LOG_CHARS_SHOWN:]:
         st.caption("Output" if tail == "\n".join(lines) else "End of the output")
         st.code(tail, language=None, wrap_lines=True)

@@ -19,7 +19,6 @@ from tests.kit.page_node import (
     field,
     press,
     texts,
-    unescaped_texts,
 )
 from tests.kit.tables import table_of
 
@@ -105,45 +104,12 @@ def test_failed_run_shows_its_error_as_text_and_links_to_its_trace(node: PageNod
     assert re.fullmatch("http://traces.example/[0-9a-f]{32}", link.proto.url)
 
 
-def test_running_command_shows_its_output(node: PageNode) -> None:
-    job = node.create_job(
-        "dump",
-        dispatch={"type": "command", "command": {"run": "/dump", "mode": "host"}},
-        retry_policy={"max_attempts": 2},
-    )
-    run, now_us = node.start_run(job), node.door.store.now_us()
-    result = AttemptResult(
-        execution_id=run,
-        attempt=1,
-        outcome=AttemptOutcome.FAILED,
-        started_us=now_us,
-        finished_us=now_us,
-        trace='[["response",10,{"exit_status":3}]]',
-    )
-    node.door.store.apply(RecordExecutions(results=(result,)))
-    node.door.begin(run)
-    node.wait_for_history()
-    node.door.services.outputs.put(run, 2, "42 % of <b>all</b>")
-    app = show(node, run)
-    assert "42 % of <b>all</b>" in [block.value for block in app.code]
-    app.selectbox(key=f"attempt_{run}_2").select(1).run()
-    assert "exit status 3" in unescaped_texts(app)
-    assert "42 %" not in texts(app)
-
-
-def test_failed_command_shows_its_error_line_and_searchable_output(node: PageNode) -> None:
-    job = node.create_job(
-        "full", dispatch={"type": "command", "command": {"run": "/dump", "mode": "host"}}
-    )
-    log = "copied\n" * 225 + "\x1b[31mERROR: disk full\x1b[0m\ncleaning up\n"
-    app = show(node, node.finished_run(job, response=log))
-    assert ":red[**ERROR: disk full**]" in unescaped_texts(app)
-    assert app.code[0].value.endswith("ERROR: disk full\ncleaning up")
+def test_http_response_is_shown_whole_with_its_download_and_steps(node: PageNode) -> None:
+    body = '{"rows": "' + "x" * 12_000 + '"}'
+    app = show(node, node.finished_run(node.create_job("fetched"), response=body))
+    assert app.code[0].value == body
     assert len(app.get("download_button")) == 1
     assert not app.dataframe
-    field(app, "Search the output").set_value("Disk").run()
-    assert app.code[0].value == "226: ERROR: disk full"
-    assert "Found in 1 of 227 lines" in texts(app)
     app.session_state["attempt_steps"] = True
     assert app.run().dataframe[0].value["step"].tolist() == ["request", "complete"]
 
