@@ -54,7 +54,7 @@ def mapped(at: AppTest) -> dict[str, str]:
 
 
 def test_every_field_of_the_import_can_be_chosen() -> None:
-    assert set(FIELDS) == set(GUESSES)
+    assert set(FIELDS) == {*GUESSES, "metric"}
 
 
 def test_the_page_shows_instructions_before_an_upload(page: AppTest) -> None:

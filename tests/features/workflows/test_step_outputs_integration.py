@@ -181,3 +181,19 @@ def test_a_field_of_text_points_to_the_output_file_and_a_mark_supplies_outputs(n
     mark = {"note": "done by hand", "output": {"rows": 3}}
     resumed = node.request("POST", f"{path}/runs/{run}/nodes/a/mark-done", json=mark)["id"]
     assert final_steps(node, path, resumed)["use"]["output"] == 3
+
+
+@pytest.mark.slow
+def test_a_sub_workflow_passes_on_a_credential_without_storing_it(node, tmp_path):
+    nodes = {"login": reporting("code=canary-$((7000 + 392))")}
+    child = {"name": "login", "nodes": nodes, "outputs": {"token": "${{steps.login.outputs.code}}"}}
+    node.request("POST", "/api/v1/workflows", json=child)
+    use = script(f'echo "$VALUE" | tee {tmp_path}/received')
+    use["config"]["env"] = {"VALUE": "${{ steps.sub.outputs.token }}"}
+    nodes = {"sub": {"type": "sub_workflow", "config": {"workflow": "login"}}, "use": use}
+    steps = final_steps(node, *start(node, "caller", nodes, ["sub -> use"]))
+    assert (tmp_path / "received").read_text() == "canary-7392\n"
+    assert steps["sub"]["output"] == {"token": "***"}
+    files = [path for path in tmp_path.parent.glob("node*/**/*") if path.is_file()]
+    assert files
+    assert not [path for path in files if b"canary-7392" in path.read_bytes()]
