@@ -18,8 +18,8 @@ from engine.model.runs.log_text import plain_line
 
 SCANNED_BYTES_MAX: Final = 64 << 20
 """Of a longer log, this much of the end is searched, and as much again that has standard error."""
-LAST_LINES: Final = 200
-"""The lines at the end that are examined whatever their words."""
+LAST_LINES: Final = 500
+"""The lines at the end that are examined even without a keyword."""
 DISTINCT_LINES_MAX: Final = 10_000
 _KEYWORDS: Final = [keyword.encode() for keyword in KEYWORDS]
 _DIGITS: Final = b"123456789"  # not 0, so that "0 errors" differs from "3 errors"

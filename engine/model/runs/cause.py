@@ -17,6 +17,8 @@ LOG_METHODS: Final = ("RUN", "PING")
 CAUSE_CHARS_MAX: Final = 300
 _HTTP_STATUS: Final = re.compile(r"HTTP \d+")
 _UNEXPLAINED: Final = re.compile(r"exit status \d+(?:$|; the sandbox)|it reported a failure")
+_PROGRAM_NAME: Final = re.compile(r"^(?:psql|pg_\w+): (?=error: )")
+"""The clients of PostgreSQL report the same errors, each under its own name."""
 _MESSAGE: Final = re.compile(r'"(?:message|error|detail)": ?"((?:[^"\\]|\\.)+)"')
 
 
@@ -28,7 +30,8 @@ class Cause(NamedTuple):
 
     @classmethod
     def of_line(cls, line: str) -> Cause:
-        return cls(_shortened(mask(line[: 4 * CAUSE_CHARS_MAX])), _shortened(line))
+        masked = _PROGRAM_NAME.sub("", mask(line[: 4 * CAUSE_CHARS_MAX]))
+        return cls(_shortened(masked), _shortened(line))
 
 
 def cause_of(result: AttemptResult, method: str) -> Cause:

@@ -13,21 +13,21 @@ from typing import Final, NamedTuple
 
 KEYWORDS: Final = (
     *("err", "exception", "fatal", "panic", "critical", "fail", "not ", "n't ", "no ", "unable"),
+    *("denied", "refused", "time", "invalid", "unknown", "unexpected", "exceed", "kill", "fault"),
+    *("corrupt", "lock", "missing", "exists", "reset", "unreachable", "broken", "out of", "died"),
     *(
         "conflict",
-        "denied",
-        "refused",
-        "time",
-        "invalid",
-        "unknown",
-        "unexpected",
-        "exceed",
-        "kill",
-        "fault",
+        "many",
+        "violat",
+        "forbidden",
+        "unauthori",
+        "quota",
+        "read-only",
+        "expired",
+        "reject",
     ),
-    *("corrupt", "lock", "missing", "exists", "reset", "unreachable", "broken", "out of", "died"),
 )
-"""Lower-case texts, one of which a line of standard output must contain to be examined."""
+"""Lower-case texts, one of which most lines that can explain a failure contain."""
 GROUP_GAP_MAX: Final = 4
 """The most lines from one error to the next of the same group."""
 EXAMINED_CHARS_MAX: Final = 1_000
@@ -35,10 +35,10 @@ EXAMINED_CHARS_MAX: Final = 1_000
 _REASON: Final = re.compile(
     r"no such \w+|not found|(?:does not|doesn't|do not) exist|already (?:exists|locked|in use)"
     r"|denied|refused|unreachable|no route|reset by|broken pipe|timed? ?out\b(?![=:] ?\d)"
-    r"|no space left|quota|read-only file|too many|out of memory|not permitted|file exists"
+    r"|no space left|quota|read-only file|too many|out of memory|file exists"
     r"|not a directory|is a directory|is locked|deadlock|unauthori[sz]ed|forbidden|violat"
     r"|syntax error|unexpected (?:end|eof|token)|unbound variable|(?:not|can't) resolve"
-    r"|has changed and|not known"
+    r"|has changed and|not known|\bexpired\b|\brejected\b|not permitted|mismatch"
     r"|not in \w+ format|corrupt|\binvalid\b|wrong password|authentication fail"
     r"|verification failed|segmentation fault|\bkilled\b|division by zero|can't locate"
     r"|(?:can't|cannot|couldn't|could not) find|(?-i:\bE(?:NOENT|ACCES|NOSPC|CONN[A-Z]+)\b)",
@@ -46,7 +46,7 @@ _REASON: Final = re.compile(
 )
 _EXCEPTION: Final = re.compile(
     r"^(?:Exception in thread \"[^\"]*\" |Caused by: |\s*\[cause\]: |Uncaught |E {3})?"
-    r"(?:[\w$.]*(?:Error|Exception|Interrupt)(?: \[\w+\])?(?:: |$)"
+    r"(?:panic: |[\w$.]*(?:Error|Exception|Interrupt)(?: \[\w+\])?(?:: |$)"
     r"|(?:[a-z_]\w*\.)+[A-Z]\w+: )(?<!^Error: )"
 )
 _MARKER: Final = re.compile(
@@ -63,11 +63,12 @@ _HARMLESS: Final = re.compile(
     r"^\s+at |^\s+File \"|^\s*\d*\s+\| |^\s*(?:DETAIL|CONTEXT|HINT|LINE \d+|Traceback)\b|^\++ "
     r"|\b(?:INFO|DEBUG|TRACE|NOTICE|WARN|WARNING)\b|\w+Warning: "
     r"|(?i:\b(?:warning|note|hint|detail): |level\"?[=:] ?\"?(?:info|debug|warn)"
-    r"|\bretrying\b|will retry|\bignor(?:ed|ing)\b|\bskipping\b|\bcontinuing\b|falling back)"
+    r"|\bretrying\b|will retry|\bignor(?:ed|ing)\b|\bskipping\b|\bcontinuing\b|falling back"
+    r"|using (?:the )?default|\boptional\b)"
 )
 _NO_ERRORS: Final = re.compile(
-    r"\b(?:0|no|zero|without) (?:errors?|fail\w+|invalid|missing|corrupt\w*)\b"
-    r"|\b(?:errors?|fail\w+|invalid|missing)\"? ?[=:] ?(?:0|none|null|false)\b",
+    r"\b(?:0|no|zero|without) (?:errors?|fail\w+|invalid|missing|corrupt\w*|rejected|expired)\b"
+    r"|\b(?:errors?|fail\w+|invalid|missing|rejected|expired)\"? ?[=:] ?(?:0|none|null|false)\b",
     re.IGNORECASE,
 )
 _SUMMARY: Final = re.compile(
@@ -77,6 +78,7 @@ _SUMMARY: Final = re.compile(
     r"|(?<![\w:.,-])\d+ (?:\w+ )?(?:errors?|failed|failures?)\b|compilation (?:aborted|terminated)",
     re.IGNORECASE,
 )
+_COUNT: Final = re.compile(r"(?:^|[:,] )\d+ (?:\w+ ){0,2}(?:rejected|expired|invalid)\b")
 _FAILED_CHILD: Final = re.compile(r"non-zero exit|Command failed|exit(?:ed with)? (?:code|status)")
 _PROGRAM: Final = re.compile(r"(?!(?i:error|fatal))[A-Za-z_./][\w./-]*:")
 _PROGRAM_MESSAGE: Final = re.compile(r"[\w./-]+(?:\[\d+\])?: \S| at \S+ line \d+")
@@ -116,7 +118,10 @@ def find_error_line(lines: Sequence[CandidateLine]) -> CandidateLine | None:
     chosen = finalists[-1]
     if best is _Grade.PLAIN:
         chosen = next((line for line in reversed(finalists) if line.is_stderr), chosen)
-    elif not _EXCEPTION.match(chosen.text):  # the last exception is already the most telling one
+    elif _EXCEPTION.match(chosen.text):
+        exceptions = [line for line in finalists if _EXCEPTION.match(line.text)]
+        chosen = next((line for line in reversed(exceptions) if not _is_vague(line.text)), chosen)
+    else:
         related = [line for grade, line in graded if grade >= min(best, _Grade.REASON)]
         chosen = _first_of_group(related, chosen)
         if program := _PROGRAM.match(chosen.text):  # its later errors often follow from its first
@@ -141,6 +146,13 @@ def _first_of_group(lines: Sequence[CandidateLine], last: CandidateLine) -> Cand
     return next((line for line in reasons if _MARKER.search(line.text)), reasons[0])
 
 
+def _is_vague(error: str) -> bool:
+    """Return whether the message after an error's label says that something failed, but not why."""
+    label = _EXCEPTION.match(error) or _MARKER.match(error)
+    message = error[label.end() if label else 0 :].lstrip(":] ")
+    return ":" not in message and bool(_TROUBLE.search(message)) and not _REASON.search(message)
+
+
 def _grade(line: CandidateLine) -> _Grade:
     text = _NO_ERRORS.sub("", line.text)
     if _EXCEPTION.match(text):
@@ -150,14 +162,13 @@ def _grade(line: CandidateLine) -> _Grade:
         return _Grade.HARMLESS
     if text.startswith("    ") and not marker:  # source code or a detail
         return _Grade.HARMLESS
-    if _REASON.search(text) and not text.startswith("rsync error"):
+    is_count = _COUNT.search(text) and not marker
+    if _REASON.search(text) and not (is_count or text.startswith("rsync error")):
         return _Grade.ERROR if marker else _Grade.REASON
     if _SUMMARY.search(text):
         return _Grade.SUMMARY
     if marker:
-        message = text[marker.end() :].lstrip(":] ")
-        is_vague = ":" not in message and _TROUBLE.search(message)
-        return _Grade.TROUBLE if is_vague else _Grade.ERROR
+        return _Grade.TROUBLE if _is_vague(text[marker.start() :]) else _Grade.ERROR
     is_message = line.is_stderr and _PROGRAM_MESSAGE.search(text)
     if _TROUBLE.search(text):
         return _Grade.TROUBLE if line.is_stderr or ": " in text else _Grade.SUMMARY

@@ -10,16 +10,18 @@ _MONTH: Final = r"(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"
 _ZONE: Final = r"(?: ?(?:Z|[+-]\d\d:?\d\d|[A-Z]{1,3}T|UTC)\b)"
 _CLOCK: Final = rf"\d\d?:\d\d:\d\d(?:[.,]\d+)?(?: ?[AP]M)?{_ZONE}?"
 _VARYING: Final = {
-    # Status and error codes tell failures apart, so they stay.
+    # Status codes, error codes and hosts tell failures apart, so they stay.
     "code": r"(?i:\b(?:HTTP(?:/[\d.]+)?|status|code|errno|error:?|signal|SQLSTATE)[ =:\[]+)"
-    r"\d{1,5}\b(?![-:./]\d)|(?<=curl: )\(\d+\)|\bORA-\d+",
+    r"\d{1,5}\b(?![-:./]\d)|(?<=curl: )\(\d+\)|\bORA-\d+|\b[45]\d\d(?= [A-Z][a-z]+\b)",
+    "host": r"(?i:\b(?:host|server at|server on) [\"']?)[\w.-]*\d\b(?:\.[\w.-]*\w)?"
+    r"|(?<![\w./-])(?:[a-z][a-z-]*\d{1,2}(?:\.[a-z.-]*[a-z])?|\d+(?:\.\d+){3})(?=:\d{2,5}\b)",
     "url": r"\b[a-z][a-z0-9+]{1,20}://[^\s'\"<>)]*[^\s'\"<>).,:;]",
     "time": rf"\d{{4}}[-/]\d\d[-/]\d\d(?:[T ]{_CLOCK})?|{_CLOCK}"
     rf"|\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? )?(?:\d\d? {_MONTH} \d{{4}}|{_MONTH} +\d\d?\b)",
     "path": r"(?<![\w.~/-])(?:(?:~|\.\.?)?/|[\w.-]+/(?=[\w.-]*[/.\d]))[\w.@=+%~/-]*[\w/]"
     r"|\b[A-Z]:\\[^\s'\"]+",
     "id": r"\b0x[0-9a-fA-F]+\b|(?<![0-9A-Za-z])(?:"
-    r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
+    r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4,12}){2,4}"
     r"|(?=[0-9a-f]*[a-f])(?=[a-f]*\d)[0-9a-f]{6,}"
     r"|(?=(?:[A-Za-z]*\d+[A-Za-z]){2})[0-9A-Za-z]{8,})(?![0-9A-Za-z])",
     "n": r"\d+(?:[.,]\d+)*",
@@ -53,4 +55,4 @@ def mask(line: str) -> str:
 
 
 def _placeholder(match: re.Match[str]) -> str:
-    return match[0] if match.lastgroup == "code" else f"<{match.lastgroup}>"
+    return match[0] if match.lastgroup in ("code", "host") else f"<{match.lastgroup}>"
