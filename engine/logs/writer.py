@@ -112,13 +112,15 @@ class LogWriter:
             )
         self._is_closed = True
 
-    async def finish(self, *, finds_cause: bool) -> AttemptReport:
-        """Close the log, and return its size and, if asked, the line that explains the failure."""
+    async def finish(
+        self, report: AttemptReport = NO_REPORT, *, finds_cause: bool = False
+    ) -> AttemptReport:
+        """Close the log. Return a report with its size and, if asked, the cause of the failure."""
         self.close()
         if self._file is None or self._closing is None:
-            return NO_REPORT
+            return report
         await asyncio.shield(asyncio.wrap_future(self._closing))
-        report = self._file.report()
+        report = self._file.with_size(report)
         return await asyncio.to_thread(self._file.with_cause, report) if finds_cause else report
 
 
@@ -203,9 +205,11 @@ class _FrameSink:
             self._obstacle = f"the disk could not be written ({error.strerror or error})"
             raise
 
-    def report(self) -> AttemptReport:
-        """Return the size of the closed log, with a warning if output is missing."""
-        report = AttemptReport(log=LogSummary(size_bytes=self._size, missing_bytes=self._missing))
+    def with_size(self, report: AttemptReport) -> AttemptReport:
+        """Add the size of the closed log, with a warning if output is missing."""
+        report = structs.replace(
+            report, log=LogSummary(size_bytes=self._size, missing_bytes=self._missing)
+        )
         if not self._missing:
             return report
         reason = self._obstacle or "the disk could not be written"

@@ -90,7 +90,7 @@ def _mark_stored_jobs(state: State) -> None:
     """Record which release ran the existing jobs, before the first entry of a later one."""
     release = EarlierRelease.V0_1_3 if state.rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
     for key, job in state.jobs.items():
-        state.jobs[key] = structs.replace(job, upgraded_from=release)
+        state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)
     state.has_marked_jobs = True
 
 

@@ -11,7 +11,7 @@ from tests.budgets.probe import CallCounter
 from tests.kit.commands import ALL, WatchedLog, fork_servers, unrelated_order
 
 COMMANDS = 13
-CALLS_PER_COMMAND = 120
+CALLS_PER_COMMAND = 180
 """Calls of Chronos's own functions in the node or worker, from the order to its result."""
 SHIM_BYTES = 1 << 20
 

@@ -242,6 +242,14 @@ def test_pulling_a_private_image_needs_registry_credentials(
     assert "pull" in node.logs.text.lower()
 
 
+def test_a_container_reports_values_and_the_cause_of_its_failure(node: Node) -> None:
+    node.begin(
+        'mkdir /tmp; echo rows=3 >> "$CHRONOS_OUTPUT"; echo "tar: short read" >&2; echo bye; exit 2'
+    )
+    report = node.result().report
+    assert (report.metrics, report.cause_line) == ({"rows": 3}, "tar: short read")
+
+
 def test_containers_are_disabled_unless_a_socket_is_configured() -> None:
     node = Node(None)
     result = node.run("echo one")

@@ -1,6 +1,8 @@
 """A store of logs whose text a test can read while it is being written."""
 
+import shutil
 import tempfile
+import weakref
 from pathlib import Path
 
 from engine.core.clock import SystemClock
@@ -11,8 +13,8 @@ class TemporaryLogs(LogStore):
     """A store in a temporary folder, which is removed with it."""
 
     def __init__(self, **options):
-        self._temporary = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
-        super().__init__(Path(self._temporary.name), SystemClock(), **options)
+        super().__init__(Path(tempfile.mkdtemp()), SystemClock(), **options)
+        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
 
     def data(self, log):
         with self.open(log) as reader:

@@ -119,7 +119,7 @@ class Storage:
     def _upload(self, file: BinaryIO, name: str) -> None:
         with _wrap_os_errors():
             if self._location.is_bucket:
-                output = self._fs.open_output_stream(self._full_path(name))
+                output = self._fs.open_output_stream(self._full_path(name), compression=None)
             else:
                 target = Path(self._full_path(name))
                 target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -140,7 +140,7 @@ class Storage:
         """Download a stored file to a local path."""
         with (
             _wrap_os_errors(),
-            self._fs.open_input_stream(self._full_path(name)) as file,
+            self._fs.open_input_stream(self._full_path(name), compression=None) as file,
             copy.open("wb") as out,
         ):
             shutil.copyfileobj(file, out, PIECE_BYTES)

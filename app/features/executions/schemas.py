@@ -126,6 +126,7 @@ class CancelledExecution(Execution):
     """A cancelled run, with its attempts if they are already in the history."""
 
     attempts_detail: NotRequired[Annotated[list[AttemptDetail], Field(default=[])]]
+    metrics: NotRequired[dict[str, float]]
 
 
 class StepOf(ResponseModel):

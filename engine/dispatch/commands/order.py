@@ -32,6 +32,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     holds their values by `namespace/name`. The machine that runs the command substitutes them and
     redacts them from the output, as it does the `sensitive` values that `options` contain. With
     `captures_output`, standard output is also returned separately, for later workflow steps.
+    `merges_streams` keeps the exact order of the output of a job that an earlier release stored.
     """
 
     execution_id: ExecutionId
@@ -48,6 +49,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     semaphores: tuple[str, ...] = ()
     captures_output: bool = False
     sensitive: tuple[str, ...] = ()
+    merges_streams: bool = False
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -153,6 +155,7 @@ def order_of(request: Request) -> Order:
     """Build the request that tells a node or worker to run an attempt of a command job."""
     execution, spec = request.execution, request.job.spec
     assert spec.target is not None
+    is_unedited = request.job.upgraded_version == request.job.version > 0
     return Order(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -169,4 +172,5 @@ def order_of(request: Request) -> Order:
         root=execution.root,
         semaphores=spec.semaphores,
         captures_output=execution.captures_output,
+        merges_streams=is_unedited and not execution.captures_output,
     )

@@ -10,9 +10,9 @@ from typing import Final
 from engine.core import limits
 from engine.dispatch.commands.launch import Account, temporary_folder
 from engine.dispatch.secrets.redactor import redact_data
-from engine.model.runs.report import OUTPUT_VARIABLE, AttemptReport
+from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 
-_READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
+READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
 """More than the limit, so that a secret at the limit is still whole when it is redacted."""
 
 
@@ -53,16 +53,17 @@ class OutputFile:
     def _read_pipe(self) -> None:
         assert self._descriptor is not None
         with suppress(BlockingIOError):
-            self._received = (self._received + os.read(self._descriptor, 1 << 20))[:_READ_BYTES]
+            self._received = (self._received + os.read(self._descriptor, 1 << 20))[:READ_BYTES]
 
-    def add_to(self, report: AttemptReport, secrets: tuple[str, ...]) -> AttemptReport:
+    def read(self, secrets: tuple[str, ...]) -> AttemptReport:
         """Return a report with the file's values, once the command has ended."""
+        report = NO_REPORT
         if self._descriptor is None:
             return report.with_warnings(f"the file {OUTPUT_VARIABLE} {self._error}")
         if self._is_pipe:
             self._read_pipe()
         else:
-            self._received = os.pread(self._descriptor, _READ_BYTES, 0)
+            self._received = os.pread(self._descriptor, READ_BYTES, 0)
             if not os.fstat(self._descriptor).st_nlink and os.path.lexists(self.path):
                 report = report.with_warnings(
                     f"the file {OUTPUT_VARIABLE} was replaced; append to it"

@@ -76,6 +76,7 @@ class Process:
         timeout_s: seconds after which the command is terminated.
         lock_file: a file that stays locked until the command has ended. Empty for none.
         lease: the command is terminated when this expires, even if Chronos itself is suspended.
+        merges_streams: whether standard error is written to the pipe of standard output.
 
     Raises:
         OSError: the command cannot be started.
@@ -95,6 +96,8 @@ class Process:
         timeout_s: float,
         lock_file: str,
         lease: LeaseEnd,
+        *,
+        merges_streams: bool = False,
     ):
         self._loop = asyncio.get_running_loop()
         self._ended = asyncio.Event()
@@ -123,6 +126,7 @@ class Process:
             always.callback(os.close, stdin)
             self.stdout, stdout = pipe()
             self.stderr, stderr = pipe()
+            stderr = stdout if merges_streams else stderr
             limits = {
                 "timeout_s": timeout_s,
                 "lock_file": lock_file,
@@ -131,7 +135,7 @@ class Process:
             spec = marshal.dumps(_spec(launch) | limits)
             spec_file = anonymous_file(spec)
             always.callback(os.close, spec_file)
-            files = [spec_file, stdin, stdout, stderr, *launch.files, self.stderr, self.stdout]
+            files = [spec_file, stdin, stdout, stderr, *launch.files, self.stdout, self.stderr]
             send_descriptors(self._control, len(spec), files)
             on_error.pop_all()
         self._loop.add_reader(self._control, self._receive)

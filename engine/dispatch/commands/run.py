@@ -55,7 +55,9 @@ async def run(
                 def start(launch: Launch) -> Process:
                     limits = order.timeout_us / 1e6, settings.lock_file, lease
                     launch = launch._replace(output_file=file.own_path)
-                    return Process(shim, launch, command.input, *limits)
+                    return Process(
+                        shim, launch, command.input, *limits, merges_streams=order.merges_streams
+                    )
 
                 if is_sandbox:
                     box = SandboxedCommand(order, command, settings, file.path, start)
@@ -65,8 +67,9 @@ async def run(
                     ran = await _wait_for_result(order, command, log, process)
                 if not ran.began:
                     return ran
-                report = await log.finish(finds_cause=ran.has_failed_by_itself(command))
-                return structs.replace(ran, report=file.add_to(report, order.redacted_texts))
+                report = file.read(order.redacted_texts)
+                report = await log.finish(report, finds_cause=ran.has_failed_by_itself(command))
+                return structs.replace(ran, report=report)
     except (Refused, ValueError) as refusal:  # includes options from a newer release
         return Ran(began=False, error=str(refusal), is_final=True)
     except OSError as os_error:

@@ -154,9 +154,8 @@ async def _with_log(result: AttemptResult, reconciler: Reconciler, log: LogWrite
     if result.outcome is AttemptOutcome.LOST:  # the work may be tracked again
         return result
     work = reconciler.work
-    has_failed_by_itself = work and work.has_failed_by_itself and bool(result.status_code)
-    report = await log.finish(finds_cause=bool(has_failed_by_itself))
-    report = work.add_to_report(report) if work else report
+    is_in_log = bool(work and work.has_failed_by_itself)
+    report = await log.finish(work.report if work else NO_REPORT, finds_cause=is_in_log)
     return result if report == NO_REPORT else structs.replace(result, report=report)
 
 

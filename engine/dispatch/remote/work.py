@@ -12,7 +12,7 @@ import httpx
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply, describe_error
 from engine.model.runs.execution import Execution
-from engine.model.runs.report import AttemptReport
+from engine.model.runs.report import NO_REPORT
 
 RETRY_DELAY_S: Final = 0.5
 
@@ -49,6 +49,7 @@ class RemoteWork(ABC):
         has_failed_by_itself: set by `result` if the cause of a failure is in the work's log.
         has_exited_cleanly: set by `stop`. The work may have finished, or just handled the signal.
         may_exist: whether a request to start the work may have taken effect.
+        report: the values that the work has reported, once it has ended.
         timeout_us: how long the work may run.
         waits_for: why the work is not making progress, if that is known.
     """
@@ -61,6 +62,7 @@ class RemoteWork(ABC):
         self.created = self.fatal_error = self.waits_for = ""
         self.grace_s = 0.0
         self.has_exited_cleanly = self.has_failed_by_itself = self.may_exist = False
+        self.report = NO_REPORT
         self.timeout_us = request.job.spec.timeout_us
         self._may_send = may_send
         self._starting: asyncio.Task[Any] | None = None
@@ -94,10 +96,6 @@ class RemoteWork(ABC):
     def current_reply(self) -> Reply:
         """Return the output so far. Any later output is discarded."""
         return EMPTY_REPLY
-
-    def add_to_report(self, report: AttemptReport) -> AttemptReport:
-        """Return an attempt's report with what is known about the work, such as its memory."""
-        return report
 
     async def close(self) -> None:  # noqa: B027  # optional for subclasses
         """Release local resources. The work itself is not affected."""

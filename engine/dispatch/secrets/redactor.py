@@ -153,9 +153,11 @@ class StreamRedactor:
             return chunk
         text = self._buffer = self._buffer + chunk
         earliest = len(text) - self._matcher.span_max  # or endless whitespace would fill the buffer
-        stop = pending = max(earliest, self._matcher.pending_start(text, shortest=1))
+        skipped = max(0, earliest - self._matcher.CONTEXT)
+        end = text[skipped:]
+        stop = pending = max(earliest, skipped + self._matcher.pending_start(end, shortest=1))
         if text.endswith("\n"):  # do not delay a line whose last letter is the first of a secret
-            stop = max(earliest, self._matcher.pending_start(text))
+            stop = max(earliest, skipped + self._matcher.pending_start(end))
         spans = self._matcher.find(text, is_start=self._is_at_start, is_end=False)
         released = self._release(spans, stop)
         if (dropped := pending - self._matcher.CONTEXT) > 0:

@@ -31,6 +31,7 @@ _CUT_ESCAPE: Final = re.compile(
 """A truncated escape or UTF-8 sequence. It matches the empty string too."""
 _CUT_ESCAPE_MAX: Final = 11
 _WHITESPACE: Final = re.compile(r"([\s+]+)")
+_ASCII_WHITESPACE: Final = bytes(code for code in range(128) if _WHITESPACE.match(chr(code)))
 
 
 class TextView:
@@ -85,6 +86,8 @@ class TextView:
             return before, after
 
         text = self.text
+        if text.isascii():  # several times faster, which matters for large logs
+            return TextView(text.encode().translate(None, _ASCII_WHITESPACE).decode(), self, pieces)
         return TextView("".join(text.replace("+", "").split()), self, pieces)
 
     def original_start(self, index: int) -> int:

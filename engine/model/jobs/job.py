@@ -470,6 +470,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The schedules before the latest trials and moves, until an edit replaces the schedule."""
     upgraded_from: EarlierRelease | None = None
     """The release that last ran the job. Where releases differ, the job keeps that behavior."""
+    upgraded_version: int = 0
+    """The job's version at that time."""
 
     @property
     def max_wait_us(self) -> int | None:

@@ -124,7 +124,7 @@ class Kubernetes(Server):
             ge=0,
             le=limits.COMMAND_OUTPUT.maximum,
             description=(
-                "How many characters of the pod's log are stored, taken from its beginning and end."
+                "The characters in the run's excerpt of its log, from the beginning and the end."
             ),
         ),
     ] = 16 * 1024

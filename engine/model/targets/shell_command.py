@@ -36,7 +36,7 @@ OutputLimit: TypeAlias = Annotated[
         ge=0,
         le=limits.COMMAND_OUTPUT.maximum,
         description=(
-            "How many bytes of the command's output are stored, taken from its beginning and end."
+            "The characters in the run's excerpt of its log, from the beginning and the end."
         ),
     ),
 ]

@@ -299,4 +299,5 @@ def step_job(workflow: Job, node: str) -> Job | None:
         updated_at=workflow.updated_at,
         updated_by=workflow.updated_by,
         upgraded_from=workflow.upgraded_from,
+        upgraded_version=workflow.upgraded_version,
     )

@@ -18,10 +18,14 @@ from typer.testing import CliRunner, Result
 
 from app.cli.main import app
 from app.config.load import load_config
+from app.features.logs import attempt_log
 from app.node.health import alarm_fields
 from app.sdk.chronos_client.client import Client
 from engine.core.alarms import Alarm, AlarmCode
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.store import LogId
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import AttemptReport, LogSummary
 from engine.state.messages.executions import RecordExecutions
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door
@@ -315,7 +319,7 @@ def test_systemd_timers_are_imported_and_exported_as_a_crontab(run: Run, tmp_pat
 
 
 def test_a_command_shows_its_output_and_exit_status(
-    run: Run, served_door: Door, tmp_path: Path
+    run: Run, served_door: Door, tmp_path: Path, monkeypatch
 ) -> None:
     job = """
 name: dump
@@ -328,7 +332,8 @@ retry_policy: {max_attempts: 1}
     execution = json_output(run("job", "run", "default/dump", "-o", "json"))["id"]
     served_door.begin(execution)
     assert "no output yet" in run("run", "logs", "default/dump").stderr
-    served_door.services.outputs.put(execution, 1, "dumping\n")
+    store, log = served_door.context.dispatch.logs, LogId(execution, 1)
+    store.append(log, encode_text(b"dumping\n", 1, Stream.STDOUT) + END)
     assert run("execution", "output", execution).stdout == "dumping\n"
     assert run("run", "logs", "dump").stdout == "dumping\n"
     ended = AttemptResult(
@@ -340,6 +345,7 @@ retry_policy: {max_attempts: 1}
         status_code=3,
         response="no space left\n",
         trace='[["response",10,{"exit_status":3}]]',
+        report=AttemptReport(log=LogSummary(size_bytes=8)),
     )
     served_door.store.apply(RecordExecutions(results=(ended,)))
     followed = run("execution", "output", execution, "--follow")
@@ -350,7 +356,13 @@ retry_policy: {max_attempts: 1}
     assert "output:\nno space left\n" in output
     logs = run("run", "logs", execution, "-f")
     assert (logs.stdout, logs.exit_code) == ("dumping\n", 1)
-    served_door.services.outputs._runs.clear()  # as on a node that did not run the command
+    assert run("run", "logs", "dump", "--grep", "mp", "--tail", "5").stdout == "1:dumping\n"
+    assert (
+        "line 1: dumping"
+        in run("run", "logs", "dump", "--grep", "mp", "--since", "2000-01-01").stdout
+    )
+    store.delete(log)
+    monkeypatch.setattr(attempt_log, "COPYING_US", -(1 << 60))
     logs = run("run", "logs", "dump")
     assert (logs.stdout, logs.exit_code) == ("no space left\n", 0)
     assert f"{execution} failed" in logs.stderr

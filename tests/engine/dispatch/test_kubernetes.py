@@ -168,3 +168,18 @@ def test_a_job_that_retries_each_index_gets_no_limit_for_the_whole_job() -> None
     job = build_manifest(template_in(manifest), manifest=manifest)
     assert job["spec"]["backoffLimitPerIndex"] == 2
     assert "backoffLimit" not in job["spec"]
+
+
+@pytest.mark.parametrize(
+    ("message", "values", "error"),
+    [("rows=0\n", "rows=0\n", "exit status 1"), ("disk full", "", "exit status 1: disk full")],
+)
+def test_a_termination_message_holds_values_or_an_error(message, values, error):
+    assert {"name": "CHRONOS_OUTPUT", "value": "/dev/termination-log"} in first(
+        build_manifest(image="etl:2")
+    )["env"]
+    state = {"terminated": {"exitCode": 1, "message": message}}
+    status = {"containerStatuses": [{"name": "it", "restartCount": 0, "state": state}]}
+    metadata = {"name": "a", "creationTimestamp": ""}
+    pod = pod_of({"metadata": metadata, **POD, "status": status}, "it")
+    assert (pod.values, pod.error) == (values, error)

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from engine.core.clock import SystemClock
+from engine.dispatch.commands.output import Output
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.kubernetes.logs import LineSplitter
 from engine.dispatch.remote.log import RemoteLog
@@ -14,6 +15,7 @@ from engine.dispatch.remote.reconciler import Reconciler
 from engine.dispatch.remote.work import RemoteWork, Throttled, Unreachable
 from engine.dispatch.replies import Refusal, Reply
 from engine.model.runs.execution import Execution, Lease, Status, Trigger
+from tests.kit.commands import WatchedLog
 from tests.kit.jobs import known, spec
 from tests.simulation.loop import VirtualLoop
 
@@ -130,8 +132,8 @@ async def test_a_log_is_whole_however_its_streams_break(seed):
         time += rng.choice((0, 0, 0.25, 3))
         text = rng.choice((b"", b"same", b"2020-01-01T00:00:00Z own", b"x" * 90)) + b"\n"
         lines.append((time - rng.choice((0, 0, 0.125)), text))
-    received = bytearray()
-    log = RemoteLog(received.extend)
+    output = Output(10_000, WatchedLog(), ())
+    log = RemoteLog(output)
     for length in (*(rng.randrange(600) for _ in range(8)), None):
 
         async def open_log(since, length=length):
@@ -145,4 +147,5 @@ async def test_a_log_is_whole_however_its_streams_break(seed):
                 yield splitter.take(data[start : start + size])
 
         await log.read(open_log)
+    received = output.final_text().encode()
     assert (received, log.has_gap) == (b"".join(text for _, text in lines), False)

@@ -12,6 +12,7 @@ from typing import IO, Any
 import pytest
 
 from engine.dispatch.protocols.ssh.script import START, build_ssh_script
+from engine.dispatch.protocols.ssh.trailer import Trailer
 from engine.model.targets.ssh import Ssh
 from tests.kit.cluster import wait_for
 
@@ -32,7 +33,9 @@ class Host(subprocess.Popen[bytes]):
         super().__init__(start, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=has_session)
         if options:
             command = Ssh(url="ssh://ann@db1", **options)
-            self.stdin.write(build_ssh_script(command, {"CHRONOS_ATTEMPT": "1"}).encode())
+            self.trailer = Trailer()
+            script = build_ssh_script(command, {"CHRONOS_ATTEMPT": "1"}, self.trailer.marker)
+            self.stdin.write(script.encode())
             self.stdin.flush()
 
 
@@ -42,9 +45,19 @@ def test_command_input_and_environment_are_passed_verbatim(shell: str, tmp_path:
     with Host(shell, run=run, env=env, input=SPECIAL_CHARACTERS, directory=str(tmp_path)) as host:
         assert (
             host.stdout.read().decode()
-            == f"{tmp_path}\n1\n{SPECIAL_CHARACTERS}its{SPECIAL_CHARACTERS}end\n"
+            == f"{tmp_path}\n1\n{SPECIAL_CHARACTERS}its{SPECIAL_CHARACTERS}"
         )
         assert host.wait() == 7
+
+
+@pytest.mark.parametrize("chunk_bytes", [1, 7, 1000])
+def test_values_and_cpu_time_follow_standard_error(shell: str, chunk_bytes: int) -> None:
+    run = r'echo $CHRONOS_OUTPUT; echo rows=3 >> "$CHRONOS_OUTPUT"; printf "a\036" >&2; exit 7'
+    with Host(shell, run=run) as host:
+        chunks = [*iter(lambda: host.stderr.read(chunk_bytes), b""), b""]
+        assert b"".join(map(host.trailer.take, chunks)) == b"a\x1e"
+        assert (host.trailer.read()[1], host.wait()) == (b"rows=3\n", 7)
+        assert not Path(host.stdout.read().decode().strip()).exists()
 
 
 def test_stdin_is_empty_by_default_and_background_processes_survive(shell: str) -> None:

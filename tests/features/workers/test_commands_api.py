@@ -8,6 +8,8 @@ from typing import Any
 import httpx
 import pytest
 
+from engine.logs.frames import Stream, encode_text
+from engine.logs.store import LogId
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import scratch_door
 
@@ -56,7 +58,8 @@ async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_p
         job = await post_ok(client, "jobs", COMMAND, headers=root)
         run = (await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=root))["id"]
         door.begin(run)
-        door.services.outputs.put(run, 1, "one\n")
+        logs, log = door.context.dispatch.logs, LogId(run, 1)
+        logs.append(log, encode_text(b"one\n", 1, Stream.STDOUT))
 
         async def read(headers: dict[str, str] = root, **params: str) -> httpx.Response:
             path = f"/api/v1/executions/{run}/output"
@@ -64,7 +67,7 @@ async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_p
 
         first = (await read()).json()["data"]
         assert (first["text"], first["status"], first["attempt"]) == ("one\n", "running", 1)
-        door.services.outputs.put(run, 1, "two\n")
+        logs.append(log, encode_text(b"two\n", 1, Stream.STDOUT))
         second = (await read(after=first["next"], wait="10s")).json()["data"]
         assert second["text"] == "two\n"
         assert (await read(after="nonsense")).status_code == 400

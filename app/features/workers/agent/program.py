@@ -342,7 +342,7 @@ class WorkerProgram:
             log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported
                 ran = Ran(began=True, error="terminated", output=_text(running.log.tail))
-                report = await running.log.finish(finds_cause=False)
+                report = await running.log.finish()
                 self._record_result(attempt, began_us, structs.replace(ran, report=report))
         except Exception as error:
             secrets = order.redacted_texts

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import math
 import socket
+import tarfile
 from base64 import urlsafe_b64encode
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from email.utils import parsedate_to_datetime
+from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -208,6 +210,24 @@ class Engine:
         cached = parts.get("total_inactive_file", parts.get("inactive_file", 0))
         used: int = max(0, stats.get("usage", 0) - cached)
         return math.ceil(used / (1 << 20))
+
+    async def read_file(self, container: str, path: str, size_max: int) -> bytes:
+        """Return the beginning of a file in a container, or nothing if it does not exist."""
+        url, archive = f"{self._version}/containers/{container}/archive", b""
+        try:
+            async with self._request("GET", url, params={"path": path}) as response:
+                async for data in response.aiter_bytes():
+                    if len(archive := archive + data) > 2 * size_max:
+                        break
+            with tarfile.open(fileobj=BytesIO(archive), mode="r|") as tar:
+                member = tar.next()
+        except tarfile.TarError as error:
+            raise Refused(0, f"the engine sent no valid archive: {error}") from None
+        except Refused as refusal:
+            if refusal.status == NOT_FOUND:
+                return b""
+            raise
+        return archive[member.offset_data :][: min(member.size, size_max)] if member else b""
 
     async def list_by_label(self, label: str) -> list[Container]:
         """Return all containers with a label, whether or not they are running."""

@@ -15,16 +15,17 @@ from msgspec import structs
 from engine.core.durations import parse_duration
 from engine.dispatch.commands import Ran, order_of
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.output_file import READ_BYTES, with_output_file
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
 from engine.dispatch.remote.log import CUT_NOTICE, RemoteLog
-from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Vanished
+from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Vanished, remote_work_name
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact, secrets_of
 from engine.logs.writer import LogWriter
-from engine.model.runs.report import AttemptReport
+from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE
 from engine.model.targets.container import Container as Options
 from engine.model.targets.container import arguments_of
 from engine.model.workflows.step_output import unavailable
@@ -34,6 +35,11 @@ LAST_OUTPUT_S: Final = 5.0
 """How long reading a stopped container's log may delay its removal."""
 MEMORY_POLL_S: Final = (0.5, 30.0)
 """The first and the longest interval between samples of a container's memory use."""
+_REPLACEMENT: Final = "\ufffd".encode()
+_SPLIT_CHARACTER: Final = unavailable(
+    "is damaged, because Docker's json-file log split a character in a line of over 16 KiB; "
+    "use the logging driver `local`, shorter lines, or CHRONOS_OUTPUT"
+)
 
 
 class ContainerRun(RemoteWork):
@@ -58,8 +64,9 @@ class ContainerRun(RemoteWork):
         self._stdin_stack = AsyncExitStack()
 
     def _open_log(self, env: tuple[str, ...]) -> None:
-        secrets = self.secrets(self._options.env, dict(entry.partition("=")[::2] for entry in env))
-        self._output = Output(self._options.output, self._log_writer, secrets)
+        actual = dict(entry.partition("=")[::2] for entry in env)
+        self._secrets = tuple(self.secrets(self._options.env, actual))
+        self._output = Output(self._options.output, self._log_writer, self._secrets)
         self._log = RemoteLog(self._output)
 
     async def find(self) -> bool:
@@ -133,16 +140,29 @@ class ContainerRun(RemoteWork):
                 self._step_output = await self._read_stdout()
         except Refused as refusal:  # some logging drivers do not support reading
             self._log_error = str(refusal)
+        await self._read_output_file()
         self._is_read = True
+
+    async def _read_output_file(self) -> None:
+        report = structs.replace(NO_REPORT, peak_memory_bytes=self._memory << 20 or None)
+        try:
+            data = await self._engine.read_file(self.name, output_file(self.name), READ_BYTES)
+        except Refused as refusal:
+            self.report = report.with_warnings(f"{OUTPUT_VARIABLE} could not be read: {refusal}")
+        else:
+            self.report = with_output_file(report, data, self._secrets)
 
     async def _read_stdout(self) -> str:
         """Return the step's output, unless its beginning has been rotated out of the log."""
         if await self._log.is_rotated(self._engine.log(self.name)):
             return unavailable("is incomplete, because the container's log was rotated")
-        stdout = StdoutBuffer(self.request.secrets.values())
+        stdout, previous = StdoutBuffer(self.request.secrets.values()), b""
         async with aclosing(self._engine.log(self.name, stderr=False)) as stream:
             async for entries in stream:
-                stdout.add(b"".join(data for _, data, _ in entries))
+                for _, data, _ in entries:
+                    if previous.endswith(_REPLACEMENT) and data.startswith(_REPLACEMENT):
+                        return _SPLIT_CHARACTER
+                    stdout.add(previous := data)
                 if stdout.is_overflowing:
                     break
         return stdout.step_output()
@@ -178,9 +198,6 @@ class ContainerRun(RemoteWork):
         detail = {"container": self.name, "log": self._log_error, "memory": self._memory}
         present: dict[str, Any] = {name: value for name, value in detail.items() if value}
         return Reply(self._output.final_text(), detail=present | {"bytes": self._output.written})
-
-    def add_to_report(self, report: AttemptReport) -> AttemptReport:
-        return structs.replace(report, peak_memory_bytes=self._memory << 20 or None)
 
     def _is_success(self, container: Container) -> bool:
         return container.exit_status in self._options.success_codes
@@ -224,10 +241,16 @@ async def remove_finished_containers(
                 await engine.remove(name)
 
 
+def output_file(container: str) -> str:
+    """Return the path of `CHRONOS_OUTPUT` in a container. `/tmp` may be shared with others."""
+    return f"/tmp/{container}.output"  # noqa: S108  # inside the container
+
+
 def container_config(options: Options, request: Request) -> dict[str, Any]:
     """Return the engine's configuration for an attempt's container."""
     execution, spec = request.execution, request.job.spec
-    env = options.env | order_of(request).variables()
+    env = {OUTPUT_VARIABLE: output_file(remote_work_name(execution))} | options.env
+    env |= order_of(request).variables()
     bounds = {
         "Binds": options.volumes,
         "NetworkMode": options.network,

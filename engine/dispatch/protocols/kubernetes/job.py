@@ -11,6 +11,7 @@ from engine.dispatch.commands import order_of
 from engine.dispatch.dispatcher import Request
 from engine.model.jobs.explicit_fields import is_explicit
 from engine.model.jobs.job import EarlierRelease
+from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
 RUN: Final = "chronos/execution-id"
@@ -18,6 +19,7 @@ RUN: Final = "chronos/execution-id"
 INHERITED: Final = "chronos/inherited"
 """The annotation that lists the fields of a CronJob that take the place of Chronos's defaults."""
 _INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
+TERMINATION_MESSAGE_PATH: Final = "/dev/termination-log"
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
 RESULT_TTL_S, OUTPUT_TTL_S = 10, 60
@@ -52,6 +54,9 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
     pod = spec["template"]["spec"]
     _apply_options(next(containers_of(job)), options)
     for container in containers_of(job):
+        if all(entry["name"] != OUTPUT_VARIABLE for entry in container.get("env") or ()):
+            path = container.get("terminationMessagePath") or TERMINATION_MESSAGE_PATH
+            _add_env(container, {OUTPUT_VARIABLE: path})
         _add_env(container, order.variables())
     if options.service_account:
         pod["serviceAccountName"] = options.service_account

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, NamedTuple
 
 from engine.model.targets.kubernetes import Json
@@ -18,6 +19,10 @@ UNINFORMATIVE_REASONS: Final = (
 PERMANENT_REASONS: Final = ("InvalidImageName", "ErrImageNeverPull")
 DEFAULT: Final = "kubectl.kubernetes.io/default-container"
 MESSAGE_CHARS_MAX: Final = 500
+TERMINATION_MESSAGE_BYTES: Final = 4096
+"""Kubernetes keeps this much of the end of a container's termination message."""
+_VALUES: Final = re.compile(r"(?:.*\n)?[\w.-]+ ?=")
+"""Matches a message of values, whose first line may have been cut."""
 
 
 class Log(NamedTuple):
@@ -37,6 +42,7 @@ class Pod(NamedTuple):
         waits_for: what keeps the pod from running or ending.
         fatal_error: why the pod can never run.
         is_terminated: whether its deletion was requested, which may be why it ended.
+        values: the `name=value` lines in the main container's termination message.
     """
 
     name: str
@@ -50,6 +56,7 @@ class Pod(NamedTuple):
     is_evicted: bool = False
     is_terminated: bool = False
     is_deleted: bool = False
+    values: str = ""
 
     def deleted(self) -> Pod:
         """Return the summary of this pod after its deletion."""
@@ -82,6 +89,8 @@ def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> 
     code = ended.get("exitCode", 0) if may_fail else 0
     if (is_main or code) and (ended or "running" in state):
         pod = pod._replace(logs=(*pod.logs, Log(pod.name, name, entry["restartCount"])))
+    if is_main and _VALUES.match(message := ended.get("message") or ""):
+        pod, ended = pod._replace(values=message), ended | {"message": ""}
     if code and not pod.error:
         error = describe_condition(ended, f"exit status {code}")
         pod = pod._replace(exit_status=code, error=error if is_main else f"{name}: {error}")

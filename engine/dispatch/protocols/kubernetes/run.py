@@ -9,6 +9,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.output_file import with_output_file
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.kubernetes.api import AlreadyExists, NotFound
 from engine.dispatch.protocols.kubernetes.informer import Cluster
@@ -20,7 +21,12 @@ from engine.dispatch.protocols.kubernetes.job import (
     job_manifest,
 )
 from engine.dispatch.protocols.kubernetes.logs import PodLogs
-from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
+from engine.dispatch.protocols.kubernetes.pods import (
+    TERMINATION_MESSAGE_BYTES,
+    Pod,
+    describe_condition,
+    pod_of,
+)
 from engine.dispatch.remote.log import CUT_NOTICE
 from engine.dispatch.remote.work import RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import Refusal, Reply
@@ -270,10 +276,12 @@ class KubernetesRun(RemoteWork):
         reply = self.current_reply()
         if end == "Complete" and not self._was_interrupted:
             succeeded = min(pods, key=lambda pod: bool(pod.error), default=None)
+            self._read_values(succeeded)
             return reply._replace(output=self._logs.step_output(succeeded))
         failed = min(
             (pod for pod in pods if pod.error), key=lambda pod: pod.is_terminated, default=None
         )
+        self._read_values(failed)
         if not end:
             reason = "the Kubernetes Job was deleted before it finished"
         elif failed is None or reason.startswith(DEADLINE_EXCEEDED):
@@ -282,6 +290,16 @@ class KubernetesRun(RemoteWork):
             reason, reply = failed.error, reply._replace(status_code=failed.exit_status)
             self.has_failed_by_itself = 0 < failed.exit_status < 128 and not failed.is_evicted
         raise Refusal(reason, reply, is_doubtful=True)
+
+    def _read_values(self, pod: Pod | None) -> None:
+        data = pod.values.encode(errors="replace") if pod else b""
+        if len(data) >= TERMINATION_MESSAGE_BYTES:
+            data = data.partition(b"\n")[2]
+            self.report = self.report.with_warnings(
+                "the first lines of CHRONOS_OUTPUT are missing: Kubernetes keeps only 4 KiB"
+            )
+        secrets = (*secrets_of(self.request), *self.request.sensitive)
+        self.report = with_output_file(self.report, data, secrets)
 
     def current_reply(self) -> Reply:
         detail = {

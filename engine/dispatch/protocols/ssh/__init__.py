@@ -60,7 +60,7 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
             async with self._commands.admit(order):
                 ran = await self._run_command(request, order, options, log)
             took_us = self._clock.monotonic_us() - begun_us
-            report = await log.finish(finds_cause=ran.has_failed_by_itself(options))
+            report = await log.finish(ran.report, finds_cause=ran.has_failed_by_itself(options))
         ran = structs.replace(ran, report=report)
         if is_cancelled := ran.timed_out and self.is_stopped:
             error = ran.error if ran.began and ran.error else "the command was cancelled"
@@ -74,7 +74,8 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
         assert request.server is not None
         secrets = secrets_of(request)
         captured = StdoutBuffer(secrets) if order.captures_output else None
-        session = Session(Output(options.output, log, (*secrets, *order.sensitive), captured))
+        redacted = *secrets, *order.sensitive
+        session = Session(Output(options.output, log, redacted, captured))
         try:
             async with (
                 self.deadline(request),
@@ -82,7 +83,12 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
                 client.open_session(session),
             ):
                 self.check_lease()  # opening another connection may have taken a while
-                script = build_ssh_script(options, order.variables())
+                script = build_ssh_script(
+                    options,
+                    order.variables(),
+                    session.trailer.marker,
+                    merges_streams=order.merges_streams,
+                )
                 await session.run(script, order.grace_s)
         except TimeoutError:
             if not session.has_begun:
@@ -95,4 +101,4 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
             return Ran(began=False, error=str(error))
         except Exception as error:  # such as a host name that does not resolve
             return Ran(began=session.has_begun, error=describe_error(error))
-        return session.command_result()
+        return session.command_result(redacted)

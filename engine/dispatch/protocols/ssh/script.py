@@ -13,6 +13,8 @@ from typing import Final
 
 from engine.core.durations import parse_duration
 from engine.dispatch.commands.launch import interpreter_of
+from engine.dispatch.commands.output_file import READ_BYTES
+from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.shell_command import Line
 
 START: Final = (
@@ -63,7 +65,7 @@ _TERMINATE: Final = (
     'sleep "$chronos_grace" & timer=$!; pause=0.1; '
     "while kill -0 $timer; do sleep $pause; pause=0.4; "
     'pids=$(members -1) && [ -z "$pids" ] && { kill -KILL $timer; exit; }; done; '
-    '[ -z "$3" ] || rm -f -- "$3"; kill -KILL $pids -$$'
+    'rm -f -- "$3" "$chronos_output"; kill -KILL $pids -$$'
 )
 """Shell code that sends SIGTERM, then SIGKILL to what is left after `$chronos_grace` seconds."""
 _WATCH: Final = (
@@ -85,10 +87,20 @@ _SAVE: Final = (
     '[ -n "$3" ] && printf %s "$1" >"$3" || exit 126'
 )
 """Shell code that saves a script to the private file `$3` for its shebang interpreter."""
-_RUN: Final = "(exec {} 3<&- 2>&4 4>&-)"
+_CREATE_OUTPUT: Final = (
+    'chronos_output=$(PATH="$PATH:/usr/bin:/bin" mktemp 2>/dev/null); '
+    f'export {OUTPUT_VARIABLE}="${{chronos_output:-/dev/null}}"'
+)
+_SEND_TRAILER: Final = (
+    'set -- "$?" "$2" "$3"; PATH="$PATH:/usr/bin:/bin"; '
+    '{{ printf %s {marker}; times; echo --; head -c {size} "$chronos_output"; '
+    "printf %s {marker}; }} >&4"
+)
+"""Template that stores the command's status in `$1`, and sends what `trailer.py` reads."""
+_RUN: Final = "(exec {} 3<&- 2>&{} 4>&-)"
 """Template that runs the command. Descriptor 4 is the session's standard error."""
 _CLEAN_UP_AND_EXIT: Final = (
-    'set -- "$?" "$3"; [ -z "$2" ] || PATH="$PATH:/usr/bin:/bin" rm -f -- "$2"; '
+    'rm -f -- "$3" "$chronos_output"; '
     'if [ -n "$chronos" ]; then wait "$!"; else kill "$!"; fi; exit "$1"'
 )
 """Shell code that cleans up and exits with the command's status.
@@ -98,26 +110,32 @@ keep running.
 """
 
 
-def build_ssh_script(command: Line, variables: Mapping[str, str]) -> str:
+def build_ssh_script(
+    command: Line, variables: Mapping[str, str], marker: str, *, merges_streams: bool = False
+) -> str:
     """Build the shell script for an SSH command, as one line that ends with a newline.
 
     Args:
         command: the command, with its secrets already resolved.
         variables: environment variables that identify the run.
+        marker: encloses the trailer on standard error.
+        merges_streams: whether the command's standard error goes to its standard output.
     """
     environment = {**command.env, **variables, TREE_ID: secrets.token_hex(16)}
     exported = " ".join(f"{name}={_quoted(value)}" for name, value in environment.items())
     interpreter = " ".join(map(_quoted, interpreter_of(command)))
     program = f'{interpreter} "$3"' if interpreter else f'{_quoted(command.shell)} -c "$1"'
-    run = _RUN.format(program)
+    run = _RUN.format(program, 1 if merges_streams else 4)
     steps = [
         _DEFINE_NEWLINE,
+        *([f"cd -- {_quoted(command.directory)} || exit 126"] if command.directory else []),
+        _CREATE_OUTPUT,
         f"export {exported}",
         f"chronos_grace={parse_duration(command.grace_period) / 1e6:g}",
-        *([f"cd -- {_quoted(command.directory)} || exit 126"] if command.directory else []),
         f"set -- {_quoted(command.script)} {_quoted(command.input)}",
         *([_SAVE] if interpreter else []),
         f"{_WATCH} {_PIPE_INPUT if command.input else ''}{run}",
+        _SEND_TRAILER.format(marker=_quoted(marker), size=READ_BYTES),
         _CLEAN_UP_AND_EXIT,
     ]
     return "; ".join(steps) + "\n"

@@ -12,9 +12,12 @@ from asyncssh import Error, SSHClientChannel, SSHClientConnection, SSHClientSess
 
 from engine.dispatch.commands import Ran
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.output_file import with_output_file
 from engine.dispatch.protocols.ssh.script import START
+from engine.dispatch.protocols.ssh.trailer import Trailer
 from engine.dispatch.replies import NotSent, describe_error
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
+from engine.model.runs.report import NO_REPORT
 from engine.model.workflows.step_output import unavailable
 
 SESSIONS_PER_CONNECTION: Final = 10
@@ -42,6 +45,7 @@ class Session(SSHClientSession[bytes]):
 
     def __init__(self, output: Output):
         self._output = output
+        self.trailer = Trailer()
         self._is_drained = False
         self._channel: SSHClientChannel[bytes]
         self._finished = asyncio.Event()
@@ -73,8 +77,10 @@ class Session(SSHClientSession[bytes]):
                     self._error = UNCONFIRMED_SUFFIX
             raise
 
-    def command_result(self) -> Ran:
+    def command_result(self, secrets: tuple[str, ...]) -> Ran:
         """Return the result of the SSH command after it has finished."""
+        self._output.stderr.data_received(self.trailer.take(b""))
+        cpu_us, file = self.trailer.read() or (0, b"")
         step_output = ""
         if captured := self._output.captured:
             step_output = captured.step_output() if self._is_drained else _INCOMPLETE
@@ -86,7 +92,9 @@ class Session(SSHClientSession[bytes]):
             error=self._error,
             timed_out=self._timed_out,
             written=self._output.written,
+            cpu_us=cpu_us,
             step_output=step_output,
+            report=with_output_file(NO_REPORT, file, secrets),
         )
 
     def close(self) -> None:
@@ -103,7 +111,10 @@ class Session(SSHClientSession[bytes]):
 
     def data_received(self, data: bytes, datatype: Any) -> None:
         """Pass a chunk of the command's output to the matching reader."""
-        (self._output.stdout if datatype is None else self._output.stderr).data_received(data)
+        if datatype is None:
+            self._output.stdout.data_received(data)
+        else:
+            self._output.stderr.data_received(self.trailer.take(data))
 
     def eof_received(self) -> bool:
         """Record the end of the command's output, and keep its standard input open."""

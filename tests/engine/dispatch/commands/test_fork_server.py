@@ -22,7 +22,7 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.protocols.command import CommandDispatcher
 from engine.dispatch.worker import Worker
 from tests.kit.cluster import ROOT, wait_for
-from tests.kit.commands import ALL, fork_servers, is_running, unrelated_order
+from tests.kit.commands import ALL, WatchedLog, fork_servers, is_running, unrelated_order
 from tests.kit.programs import require_program, require_root
 from tests.kit.sent_values import job_with
 
@@ -43,7 +43,7 @@ async def until(condition):
 
 
 def start(runner, line, **how):
-    return asyncio.create_task(runner.run(unrelated_order(line, **how), lambda _: None))
+    return asyncio.create_task(runner.run(unrelated_order(line, **how), WatchedLog()))
 
 
 async def spare_shim(runner):

@@ -118,7 +118,7 @@ async def test_output_is_shown_while_the_command_runs() -> None:
         chunks.append(text)
         first.set()
 
-    running = asyncio.create_task(run(order("echo one; sleep 60"), ALL, show))
+    running = asyncio.create_task(run(order("echo one; sleep 60"), ALL, WatchedLog(show)))
     await asyncio.wait_for(first.wait(), 20)
     assert chunks == ["one\n"]
     assert not running.done()
@@ -233,7 +233,7 @@ async def test_a_command_is_terminated_when_its_lease_expires(tmp_path: Path) ->
             until[0] = time.monotonic() + 3
         return until[0]
 
-    result = await run(order(f"echo $$ > {file}; exec sleep 60"), ALL, print, lease)
+    result = await run(order(f"echo $$ > {file}; exec sleep 60"), ALL, WatchedLog(), lease)
     assert (result.is_lost, result.timed_out) == (True, False)
     assert not _is_running(file)
 

@@ -22,7 +22,7 @@ import pytest
 
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.protocols.command import error_of
-from tests.kit.commands import ALL, order, run, run_line, run_sandboxed
+from tests.kit.commands import ALL, WatchedLog, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_program
 
 pytestmark = pytest.mark.external
@@ -359,7 +359,7 @@ async def test_a_child_can_clean_up_after_the_first_process_has_ended():
     require_program("bwrap", "bubblewrap")
     line = "(trap 'sleep 1; echo cleaned; exit' TERM; echo ready; while sleep 1; do :; done); true"
     command, output = order(line, mode="sandbox", grace_period="1h"), asyncio.Queue()
-    running = asyncio.create_task(run(command, ALL, output.put_nowait))
+    running = asyncio.create_task(run(command, ALL, WatchedLog(output.put_nowait)))
     await output.get()
     running.cancel()
     await asyncio.wait([running])

@@ -1,0 +1,109 @@
+"""What a command reports besides its exit status: values, warnings, CPU time and memory."""
+
+import os
+import random
+import signal
+import sys
+
+import pytest
+from msgspec import structs
+
+from engine.core import limits
+from engine.dispatch.commands.output_file import with_output_file
+from engine.model.runs.report import NO_REPORT, WARNINGS_MAX
+from tests.kit.commands import ALL, WatchedLog, order, run, run_line, run_sandboxed
+from tests.kit.programs import require_root
+
+REPORTS = (
+    'printf "rows=12\\ntable=a b\\nwarning=late\\n" >> "$CHRONOS_OUTPUT"; echo $CHRONOS_OUTPUT'
+)
+
+
+@pytest.mark.parametrize(
+    "run_in", [run_line, pytest.param(run_sandboxed, marks=pytest.mark.external)]
+)
+async def test_values_are_reported_even_if_the_command_fails(run_in):
+    ran = await run_in(f"{REPORTS}; exit 3")
+    assert ran.report.outputs == {"rows": "12", "table": "a b"}
+    assert (ran.report.metrics, ran.report.warnings) == ({"rows": 12}, ("late",))
+    assert not os.path.exists(ran.output.strip())  # noqa: ASYNC240  # a quick check
+
+
+@pytest.mark.external
+async def test_another_user_can_report_values():
+    require_root()
+    assert (await run_line(REPORTS, user="nobody")).report.metrics == {"rows": 12}
+
+
+async def test_a_replaced_file_is_not_followed(tmp_path):
+    (tmp_path / "other").write_text("rows=1")
+    ran = await run_line(f'ln -sf {tmp_path}/other "$CHRONOS_OUTPUT"')
+    assert (ran.report.outputs, "was replaced" in ran.report.warnings[0]) == ({}, True)
+
+
+async def test_secrets_are_kept_out_of_values_and_warnings():
+    how = {"env": {"KEY": "${secret:key}"}, "secrets": {"default/key": "8812345678"}}
+    ran = await run_line('printf "key=$KEY\\n$KEY" >> "$CHRONOS_OUTPUT"', **how)
+    assert (ran.report.outputs, ran.report.metrics) == ({"key": "***"}, {})
+    assert "8812" not in ran.report.warnings[0]
+
+
+async def test_peak_memory_and_cpu_time_are_measured():
+    ran = await run_line(f"{sys.executable} -c 'b\"x\" * (200 << 20)'; true")
+    assert 200 << 20 < ran.memory_bytes < 300 << 20
+    assert ran.cpu_us > 0
+
+
+async def test_a_command_inherits_no_ignored_signal():
+    before = signal.signal(signal.SIGQUIT, signal.SIG_IGN)
+    try:
+        ran = await run_line("ulimit -c 0; kill -QUIT $$; echo survived")
+    finally:
+        signal.signal(signal.SIGQUIT, before)
+    assert ran.signal == signal.SIGQUIT
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("rows 12", "not name=value"),
+        ("rows=NaN", "not finite"),
+        ("rows=1e999", "not finite"),
+        ("my rows=1", "a name has"),
+        ("cpu_ms=1", "measures"),
+        ("rows=1,200", "without commas"),
+    ],
+)
+def test_a_bad_line_is_named_and_spares_the_others(line, reason):
+    report = NO_REPORT.with_output_file(f"a=1\n{line}\nb=2\n")
+    (warning,) = report.warnings
+    assert ("line 2" in warning, line in warning, reason in warning) == (True, True, True)
+    assert report.metrics == {"a": 1, "b": 2}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_from_windows_gives_the_same_values(encoding):
+    report = with_output_file(NO_REPORT, "rows=3\r\ncity=Köln\r\n".encode(encoding), ())
+    assert (report.outputs, report.warnings) == ({"rows": "3", "city": "Köln"}, ())
+
+
+def test_values_beyond_the_limits_become_warnings():
+    report = NO_REPORT.with_output_file("".join(f"m{n}=1\n" for n in range(20_000)))
+    assert len(report.metrics) == limits.REPORTED_VALUES.maximum
+    assert len(report.warnings) == WARNINGS_MAX
+    assert "64 KiB" in report.warnings[0]
+    assert "line 101 " in report.warnings[1]
+
+
+@pytest.mark.parametrize("seed", range(50))
+def test_no_line_is_lost_silently(seed):
+    rng = random.Random(seed)
+    line = b"x" + bytes(rng.choices(b"a1=.,e- \x00\xff", k=rng.randint(0, 12)))
+    report = with_output_file(NO_REPORT, line, ())
+    assert report.outputs or report.warnings
+    assert report.metrics.keys() <= report.outputs.keys()
+
+
+async def test_a_job_of_an_earlier_release_keeps_the_order_of_its_output():
+    merged = structs.replace(order("echo a; echo b >&2; echo c"), merges_streams=True)
+    assert (await run(merged, ALL, WatchedLog())).output == "a\nb\nc\n"

@@ -1,0 +1,187 @@
+"""Reading, searching and deleting logs on one node."""
+
+from pathlib import Path
+
+import pytest
+
+from app.features.backups.messages import StorageLocation
+from app.features.backups.storage import Storage
+from app.features.cold_storage.logs import maintain_cold_logs
+from app.features.logs import attempt_log
+from app.features.logs.maintenance import LogMaintenance
+from engine.history.retention.policy import LegalHoldScope, Retention
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.store import LogId
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import AttemptReport, LogSummary
+from engine.state.messages.executions import RecordExecutions
+
+LONG_AGO = -(1 << 60)
+JOB = {
+    "name": "load",
+    "schedule": "@yearly",
+    "concurrency": "allow",
+    "retry_policy": {"max_attempts": 2, "initial_interval": "1ms"},
+    "dispatch": {"type": "command", "command": {"run": "load"}},
+}
+
+
+class Node:
+    """Runs the job `load`, whose attempts write given logs."""
+
+    def __init__(self, door, client):
+        self.door, self.client, self.logs = door, client, door.context.dispatch.logs
+
+    async def start(self):
+        await self.client.post("/api/v1/jobs", json=JOB)
+        run = (await self.client.post("/api/v1/jobs/default/load/trigger")).json()["data"]["id"]
+        self.door.begin(run)
+        return run
+
+    def end(self, run, text, *, fails=False, is_final=True, end=END):
+        execution = self.door.store.view.execution(run)
+        frames = encode_text(text.encode(), execution.attempt_started_us, Stream.STDOUT)
+        self.logs.append(LogId(run, execution.attempt), frames + end)
+        result = AttemptResult(
+            execution_id=run,
+            attempt=execution.attempt,
+            outcome=AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS,
+            started_us=execution.attempt_started_us,
+            finished_us=execution.attempt_started_us,
+            error="exit status 1" * fails,
+            response=text[:5],
+            retry_after_us=None if is_final else 0,
+            report=AttemptReport(log=LogSummary(size_bytes=len(text))),
+        )
+        self.door.store.apply(RecordExecutions(results=(result,)))
+        assert self.door.history.wait_for(self.door.store.index, 60)
+        return run
+
+    async def run(self, text, **how):
+        return self.end(await self.start(), text, **how)
+
+    async def read(self, path, **params):
+        response = await self.client.get(f"/api/v1/{path}", params=params)
+        assert response.is_success, response.text
+        return response.json()["data"]
+
+    async def lines(self, run, **params):
+        page = await self.read(f"executions/{run}/logs", **params)
+        return [(line["number"], line["text"]) for line in page["lines"]]
+
+    def stored(self):
+        return {file.id.execution_id for file in self.logs.files()}
+
+
+@pytest.fixture
+def node(door, client):
+    return Node(door, client)
+
+
+async def test_lines_are_selected_by_attempt_position_and_pattern(node):
+    run = await node.start()
+    node.end(run, "first try\n", fails=True, is_final=False)
+    node.door.begin(run)
+    node.end(run, "one\n10%\r99%\n\x1b[31mERROR\x1b[0m: Köln\r\nfour")
+    assert await node.lines(run, attempt=1) == [(1, "first try")]
+    assert await node.lines(run, start=2, limit=1) == [(2, "99%")]
+    assert await node.lines(run, start=-1) == [(4, "four")]
+    assert [number for number, _ in await node.lines(run, pattern="(?i)^error: KÖLN$")] == [3]
+    for params, status in (({"attempt": 3}, 404), ({"pattern": "("}, 400), ({"start": 0}, 400)):
+        response = await node.client.get(f"/api/v1/executions/{run}/logs", params=params)
+        assert response.status_code == status
+    download = await node.client.get(f"/api/v1/executions/{run}/logs/download?attempt=1")
+    assert download.text == "first try\n"
+
+
+async def test_new_lines_ignore_what_varies(node):
+    await node.run("2026-01-05 02:00:01 read /in/a-1.csv, 12 rows\nstatus 200\n")
+    text = "2026-01-06 02:00:09 read /in/b-2.csv, 7 rows\nrow 1 is odd\nrow 5 is odd\nstatus 500\n"
+    run = await node.run(text, fails=True)
+    new = await node.read(f"executions/{run}/logs/new-lines")
+    assert [(line["number"], line["count"]) for line in new["lines"]] == [(2, 2), (4, 1)]
+
+
+async def test_a_search_covers_the_runs_of_a_job_and_names_missing_logs(node, monkeypatch):
+    runs = [await node.run(f"start\nwrote {rows} rows\n") for rows in (0, 5, 0)]
+    node.logs.delete(LogId(runs[1], 1))
+    monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)
+    found = await node.read("jobs/default/load/logs", pattern="wrote 0")
+    assert {match["execution_id"] for match in found["matches"]} == {runs[0], runs[2]}
+    assert [runs[1] in notice for notice in found["notices"]] == [True]
+
+
+async def test_a_log_that_is_cut_short_or_gone_says_so(node, monkeypatch):
+    cut, gone = await node.run("one\ntwo\n", end=b""), await node.run("one\ntwo\n")
+    node.logs.delete(LogId(gone, 1))
+    assert (await node.read(f"executions/{cut}/logs/bytes"))["state"] == "copying"
+    monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)
+    for run, state in ((cut, "incomplete"), (gone, "excerpt")):
+        page = await node.read(f"executions/{run}/logs")
+        assert (page["state"], page["lines"][0]["text"], bool(page["notice"])) == (
+            state,
+            "one",
+            True,
+        )
+
+
+def forget(node, run):
+    tables = {"executions": "id", "attempt_reports": "execution_id"}
+    statements = [(f"DELETE FROM {t} WHERE {c} = $id", {"id": run}) for t, c in tables.items()]
+    node.door.history.remove(statements, [])
+
+
+async def test_a_log_is_deleted_with_its_run(node):
+    expired, kept, running = await node.run("a\n"), await node.run("b\n"), await node.start()
+    node.logs.append(LogId(running, 1), encode_text(b"c\n", 1, Stream.STDOUT))
+    forget(node, expired)
+    await LogMaintenance(node.door.context).maintain()
+    assert node.stored() == {kept, running}
+
+
+@pytest.mark.parametrize("is_held", [False, True])
+async def test_the_disk_limit_deletes_the_oldest_logs_unless_they_are_held(node, is_held):
+    runs = [await node.run("a\n") for _ in range(3)]
+    scope = LegalHoldScope(jobs=frozenset(["default/load"] * is_held))
+    node.door.history.held = lambda: scope
+    maintenance = LogMaintenance(node.door.context)
+    maintenance._disk_max = 2 * 4096 - 1
+    await maintenance.maintain()
+    assert node.stored() == set(runs if is_held else runs[-1:])
+
+
+async def test_an_erased_name_leaves_the_logs(node, monkeypatch):
+    run = await node.run("mail to ann\n")
+    monkeypatch.setattr(type(node.door.store.view), "erased_names", lambda _: {"per_1": "ann"})
+    await LogMaintenance(node.door.context).maintain()
+    assert await node.lines(run) == [(1, "mail to per_1")]
+
+
+async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
+    node, tmp_path, monkeypatch
+):
+    kept, expired = await node.run("mail to ann\n"), await node.run("b\n")
+    context, folder = node.door.context, tmp_path / "cold"
+    storage = Storage(StorageLocation(path=str(folder)), tmp_path)
+    maintain_cold_logs(context, storage, 0)
+    assert node.stored() == {kept, expired}
+    maintain_cold_logs(context, storage, 1 << 60)
+    assert node.stored() == set()
+    forget(node, expired)
+    node.door.history.node_retention = Retention(days=30)
+    view = type(context.view)
+    monkeypatch.setattr(view, "erased_names", lambda _: {"per_1": "ann"})
+    maintain_cold_logs(context, storage, 1 << 60)
+    assert [path.name for path in Path(folder, "logs").glob("*.zst")] == [f"{kept}.1.log.zst"]  # noqa: ASYNC240  # a quick check
+    depot = {"name": "cold", "path": str(folder)}
+    monkeypatch.setattr(view, "resources", lambda *_: [type("Depot", (), depot)])
+    node.door.history.cold_storage.fetch = lambda _, name, path: storage.get(name, path)
+    monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)
+    assert await node.lines(kept) == [(1, "mail to per_1")]
+
+
+async def test_a_worker_cannot_write_the_log_of_another_machine(node):
+    run = await node.start()
+    piece = {"log": [run, 1], "offset": 0, "data": "AAAA"}
+    response = await node.client.post("/api/v1/workers/w1/logs", json={"pieces": [piece]})
+    assert (response.json()["data"]["sizes"], node.stored()) == ([-1], set())
