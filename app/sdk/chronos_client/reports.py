@@ -125,6 +125,14 @@ class Reports:
         else:
             self._runs[run] = time.monotonic()
 
+    def log_now(self, run: Run, lines: Sequence[str]) -> None:
+        """Send the log of a run that is about to be answered."""
+        try:
+            if run.call.callback:
+                self._send_log(run, _pieces(lines), REQUEST_TIMEOUT_S)
+        except (ApiError, Unreachable) as error:
+            _log.warning("cannot report the log of run %s: %s", run.id, error)
+
     def complete_now(self, run: Run, lines: Sequence[str], outcome: Outcome, status: int) -> None:
         """Report a run that is about to be answered. If this fails, the response counts."""
         if not run.call.callback:

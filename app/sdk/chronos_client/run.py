@@ -181,8 +181,10 @@ class Run:
         logged = [line for line in lines if line != self.traceback]
         body = "\n".join(filter(None, (*logged, outcome.error or outcome.output)))
         is_long = bool(logged) and len(body.encode(errors="replace")) > RESPONSE_KEPT
-        if is_long or self.traceback or self.outputs or self.warnings:
+        if self.outputs or self.warnings:
             self._reports.complete_now(self, lines, outcome, status)
+        elif is_long or self.traceback:  # the response stays the result, which plugins may check
+            self._reports.log_now(self, [*lines, *filter(None, [outcome.output])])
         return Answer(status, body)
 
     def look(self) -> None:
