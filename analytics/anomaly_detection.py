@@ -11,10 +11,12 @@ from zlib import crc32
 import numpy as np
 
 from analytics import gaps, shared_failures
+from analytics.charts.units import metric_title
 from analytics.feedback import is_same_episode
 from analytics.findings import ANALYST, findings, has_ended, overlaps, resolved
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
+    METRIC_DETECTORS,
     SUSTAINED_DETECTORS,
     Signal,
     current_name,
@@ -25,6 +27,7 @@ from analytics.models.detector import (
 )
 from analytics.models.detectors.duration_outlier import MODEST_RATIO
 from analytics.models.runs import Runs
+from analytics.models.scale import is_negligible, is_reported
 from analytics.stats.change_points import AFTER_MIN
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
@@ -64,6 +67,7 @@ def watch(
     hours: Runs | None = None,
     known: Sequence[Finding] = (),
     *,
+    metrics: Sequence[tuple[Runs, Runs]] = (),
     is_hourly: bool = True,
     replayed_since_us: Instant | None = None,
 ) -> list[Finding]:
@@ -76,14 +80,80 @@ def watch(
         hours: one value for each hour in which the job ran, reaching much further back. Defaults to
             `runs`.
         known: the job's previously reported anomalies, including users' changes to them.
+        metrics: the `runs` and `hours` of each of the job's metrics, CPU time and peak memory.
         is_hourly: whether to also look for persistent anomalies, which is only needed once an hour.
         replayed_since_us: when past runs are replayed in steps, the time of this step's first run.
             The step's anomalies are then returned, however old they are and even if they are over.
     """
-    hours = _since_accepted(runs if hours is None else hours, known)
+    found: list[Finding] = []
+    for series, by_hour in ((runs, runs if hours is None else hours), *metrics):
+        own = [finding for finding in known if finding.metric == series.metric]
+        if own or not is_negligible(series):
+            found += _watch_series(
+                job_id, series, by_hour, own, now_us, is_hourly, replayed_since_us
+            )
+    reported = [finding for finding in found if not finding.metric or _is_known(finding, known)]
+    new = [finding for finding in found if finding not in reported]
+    for finding in sorted(new, key=lambda finding: (finding.value != 0, -finding.score)):
+        if not any(_has_same_cause(finding, other) for other in (*reported, *known)):
+            reported.append(finding)
+    repeats = [finding for finding in new if finding not in reported]
+    reported = [_naming_repeats(finding, repeats) for finding in reported]
+    # Nothing else would end the anomaly of a metric that the job no longer reports.
+    latest_us = {series.metric: series.at_us.max(initial=0) for series, _ in metrics}
+    successes = runs.only(runs.succeeded).series()[0] if any(old.metric for old in known) else runs
+    ceased = {
+        old.id: resolved(old, "the metric is no longer reported")
+        for old in known
+        if old.metric
+        and _is_open(old)
+        and has_ended(successes, max(old.last_us, int(latest_us.get(old.metric, 0))))
+    }
+    return [*(finding for finding in reported if finding.id not in ceased), *ceased.values()]
+
+
+def _naming_repeats(finding: Finding, repeats: Sequence[Finding]) -> Finding:
+    """Add to a metric's anomaly the names of the other metrics that it stands for."""
+    names = {metric_title(other.metric) for other in repeats if _has_same_cause(other, finding)}
+    if not (finding.metric and names):
+        return finding
+    return replace(finding, evidence=f"{finding.evidence}; also {', '.join(sorted(names)[:5])}")
+
+
+def _has_same_cause(finding: Finding, other: Finding) -> bool:
+    """Return whether the anomaly of a metric would only repeat that of another of the job's series.
+
+    Metrics tend to move together, and CPU time and memory grow with the duration. A drop to zero is
+    too important to hide behind anything but another one.
+    """
+    is_level = other.detector == LASTING_CHANGE_DETECTOR
+    if is_reported(finding.metric):
+        is_related = is_reported(other.metric) and (finding.value != 0 or other.value == 0)
+    else:
+        is_related = other.signal in (Signal.DURATION, Signal.METRIC) and other.value > other.high
+        is_related &= not is_reported(other.metric)
+    if not is_related or other.metric == finding.metric or not overlaps(finding, other):
+        return False
+    if is_level:
+        return finding.first_us <= other.first_us + RECENT_US
+    return finding.detector == other.detector and finding.last_us <= other.last_us
+
+
+def _watch_series(
+    job_id: JobId,
+    runs: Runs,
+    hours: Runs,
+    known: Sequence[Finding],
+    now_us: Instant,
+    is_hourly: bool,
+    replayed_since_us: Instant | None,
+) -> list[Finding]:
+    """Return the anomalies of a job's own runs, or of one metric. `known` are those of the same."""
+    hours = _since_accepted(hours, known)
     still_open = [finding for finding in known if _is_open(finding)]
     names = [name for name in detectors.names() if name not in SUSTAINED_DETECTORS]
     names = [*SUSTAINED_DETECTORS, *names] if is_hourly else names
+    names = [name for name in names if name in METRIC_DETECTORS or not runs.metric]
     reports = [
         _with_stored_id(finding, known)
         for name in names
@@ -220,13 +290,15 @@ def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
 
 
 def _is_explained_by(finding: Finding, change: Finding) -> bool:
-    """Return whether a duration outlier is only the step to a new level, or back from it."""
+    """Return whether an outlier is only the step to a new level, or back from it."""
+    if finding.metric and _is_open(change) and finding.first_us > change.first_us + RECENT_US:
+        return False  # a later halving is within `MODEST_RATIO` of the level, but it is news
     # While a speedup lasts, a run at the earlier level is a slow run and not a recovery.
     is_open_speedup = _is_open(change) and change.value < change.low
     levels = [change.value] if is_open_speedup else [change.value, change.high]
     return (
         current_name(finding.detector) != LASTING_CHANGE_DETECTOR
-        and finding.signal == Signal.DURATION
+        and finding.signal in (Signal.DURATION, Signal.METRIC)
         and overlaps(finding, change)
         and any(level / MODEST_RATIO <= finding.value <= level * MODEST_RATIO for level in levels)
     )
@@ -254,8 +326,12 @@ def _end_of(change: Finding, hours: Runs) -> Instant:
     return int(later.at_us[np.logical_and.accumulate(is_unusual)].max(initial=change.last_us))
 
 
-def describe_detector(detector: str) -> tuple[str, str]:
-    """Return the title and explanation of the detector that found an anomaly."""
+def describe_detector(detector: str, metric: str = "") -> tuple[str, str]:
+    """Return the title and explanation of a detector, when it examines durations or a metric."""
+    if metric and detector == LASTING_CHANGE_DETECTOR:
+        return "Metric change", "The metric has moved far from its earlier level, and stays there."
+    if metric:
+        return "Metric outlier", "The metric dropped to zero, or is far from that of recent runs."
     for several in (shared_failures, gaps):
         if detector == several.NAME:
             return several.TITLE, several.EXPLANATION

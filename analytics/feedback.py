@@ -11,13 +11,16 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, tzinfo
-from typing import Final, Literal
+from typing import Final, Literal, get_args
 
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.core.ids import Instant, finding_id
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
+from engine.model.runs.report import BUILT_IN_METRICS
 
-AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier"]
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+Harm = Literal["high", "medium", "low"]
+HARMS: Final = get_args(Harm)
 
 MARGINS: Final = {Feedback.FALSE_POSITIVE: 1.1, Feedback.EXPECTED: 1.5}
 """The factor by which a value must exceed the one with feedback to count as more extreme."""
@@ -31,22 +34,39 @@ PERIODS: Final = {
 }
 """The shortest time between two occurrences."""
 FAILING_HOUR: Final = "failing_hour"
+LEVEL_DETECTORS: Final = ("lasting_change", "level_shift")
+HARMLESS_RUNS_MAX: Final = 2
 RECOVERY_LAG_US: Final = 2 * HOUR_US
 """A slowdown or speedup includes up to two normal hours, because the third confirms its end."""
 
 
 def anomaly_type(finding: Finding) -> AnomalyType:
     """Return what is unusual in an anomaly, whichever detector found it."""
-    if finding.detector in ("lasting_change", "level_shift"):
+    if finding.metric:
+        return "metric"
+    if finding.detector in LEVEL_DETECTORS:
         return "slowdown" if _is_above(finding) else "speedup"
     if finding.signal == "failures":
         return "failures"
     return "irregular" if finding.signal == "cadence" else "outlier"
 
 
+def harm(finding: Finding) -> Harm:
+    """Return how much an anomaly is likely to cost. `anomalies.sql` has the same rule.
+
+    Failures and empty results have lost work. A run or two that only needed more time or memory
+    than usual still did theirs.
+    """
+    if finding.signal == "failures" or (finding.metric and finding.value == 0):
+        return "high"
+    is_cost = finding.signal != "cadence" and finding.metric in ("", *BUILT_IN_METRICS)
+    is_brief = not is_sustained(finding) and finding.runs <= HARMLESS_RUNS_MAX
+    return "low" if is_cost and is_brief and finding.value > finding.high else "medium"
+
+
 def is_sustained(finding: Finding) -> bool:
     """Return whether an anomaly is a lasting condition, and not an event that could repeat."""
-    return finding.detector == FAILING_HOUR or anomaly_type(finding) in ("slowdown", "speedup")
+    return finding.detector in (FAILING_HOUR, *LEVEL_DETECTORS)
 
 
 def can_repeat(finding: Finding) -> bool:
@@ -92,6 +112,7 @@ def is_same_episode(stored: Finding, detected: Finding) -> bool:
     """Return whether a detected anomaly is a recorded one, as the state machine decides it."""
     return stored.id == detected.id or (
         stored.detector == detected.detector
+        and stored.metric == detected.metric
         and stored.first_us <= detected.last_us
         and detected.first_us <= stored.last_us
     )
@@ -99,7 +120,9 @@ def is_same_episode(stored: Finding, detected: Finding) -> bool:
 
 def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
     """Return whether the feedback on one anomaly also applies to another of the same job."""
-    if judged.repeats is not None and judged.signal in ("duration", "mixed"):
+    if judged.metric != detected.metric:
+        return False
+    if judged.repeats is not None and judged.signal in ("duration", "mixed", "metric"):
         return _is_repetition(detected, judged, zone)
     if _kind(judged) != _kind(detected) or _is_more_extreme(detected, judged):
         return False
@@ -134,6 +157,8 @@ def _kind(finding: Finding) -> tuple[AnomalyType, str, bool]:
 
 
 def _is_above(finding: Finding) -> bool:
+    if finding.metric and not finding.low < finding.value < finding.high:
+        return finding.value >= finding.high
     # The nearer edge of the expected range, on a log scale, also fits an anomaly that has ended.
     return finding.value**2 >= finding.low * finding.high
 

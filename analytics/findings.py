@@ -14,6 +14,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.charts.units import metric_title
 from analytics.models.detector import Detector, DetectorResult, Signal, detectors
 from analytics.models.detectors.failure_spike import WINDOW, FailureSpike, streak_lengths
 from analytics.models.formatting import format_with_unit
@@ -59,10 +60,13 @@ def findings(
 
     def finding(first: int, last: int, worst: int) -> Finding:
         return Finding(
-            id=finding_id(job_id, name, str(runs.ids[first])),
+            id=finding_id(
+                job_id, f"{name}:{runs.metric}" if runs.metric else name, str(runs.ids[first])
+            ),
             job_id=job_id,
             detector=name,
-            signal=detector.signal.value,
+            signal=(Signal.METRIC if runs.metric else detector.signal).value,
+            metric=runs.metric,
             first_us=int(runs.at_us[first]),
             last_us=int(runs.at_us[last]),
             runs=int(judged.flagged[first : last + 1].sum()),
@@ -83,7 +87,7 @@ def findings(
             execution_id=str(
                 runs.ids[lasting.last if lasting.example is None else lasting.example]
             ),
-            evidence=lasting.summary,
+            evidence=_subject(runs.metric) + lasting.summary,
         )
         yield resolved(anomaly) if lasting.is_over else anomaly
     previous = -1
@@ -131,6 +135,10 @@ def _episodes(
         is_slow = (judged.value > judged.high)[indexes]
         for start, end in pairwise([*sorted(starts), len(indexes)]):
             starts.add(start + np.argmax(is_slow[start:end] != is_slow[start]))
+    if runs.metric:  # a drop to zero needs its own alert, even during a smaller anomaly
+        is_zero = judged.value[indexes] == 0
+        for start, end in pairwise([*sorted(starts), len(indexes)]):
+            starts.add(start + np.argmax(is_zero[start:end]))
     for anomaly in ended:
         if anomaly.last_us >= runs.at_us[0]:
             starts.add(np.searchsorted(indexes, _next_incident(anomaly, runs, judged, detector)))
@@ -214,9 +222,17 @@ def _with_evidence(anomaly: Finding) -> Finding:
         format_with_unit(number, anomaly.unit)
         for number in (anomaly.value, anomaly.low, anomaly.high)
     )
-    return replace(anomaly, evidence=f"{value}, usual is {low} to {high}")
+    usual = f"{low} to {high}" if anomaly.low or not anomaly.metric else f"up to {high}"
+    return replace(anomaly, evidence=f"{_subject(anomaly.metric)}{value}, usual is {usual}")
+
+
+def _subject(metric: str) -> str:
+    """Return the words with which the evidence names its metric. Durations need none."""
+    return f"{metric_title(metric)}: " if metric else ""
 
 
 def _json_safe(value: float) -> float:
     """Round a number for JSON, replacing NaN and infinity with 0."""
+    if 0 < abs(value) < 1e-3:  # a tiny metric must not become a zero
+        return float(f"{value:.6g}")
     return round(float(value), 6) if math.isfinite(value) else 0.0

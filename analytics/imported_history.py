@@ -44,6 +44,7 @@ def replay(
     runs: Runs,
     hours: Runs,
     *,
+    metrics: Sequence[tuple[Runs, Runs]] = (),
     after_us: Instant | None = None,
     tracked: Sequence[Finding] = (),
     recorded: Sequence[Finding] = (),
@@ -54,6 +55,7 @@ def replay(
         job_id: the job that the runs belong to.
         runs: the runs to examine, and up to `runs_needed` earlier ones.
         hours: one value for each hour in which the job ran.
+        metrics: the `runs` and `hours` of each of its metrics.
         after_us: the `until_us` of the step to continue from. None starts with the first run.
         tracked: that step's `tracked`.
         recorded: the job's previously reported anomalies, including users' changes to them.
@@ -64,15 +66,18 @@ def replay(
     for start in range(first, len(runs), STEP_RUNS):
         end = min(start + STEP_RUNS, len(runs))
         since_us, until_us = int(runs.at_us[start]), int(runs.at_us[end - 1])
-        hours_end = int(np.searchsorted(hours.at_us, until_us, side="right"))
         window = runs.only(slice(max(0, end - runs_max), end))
         is_new_day = runs.at_us[max(0, start - 1)] // DAY_US != until_us // DAY_US
         reports = watch(
             job_id,
             window,
             until_us,
-            hours.only(slice(max(0, hours_end - hours_max), hours_end)),
+            hours.latest(hours_max, until_us),
             [*tracked, *(finding for finding in by_users if finding.last_us <= until_us)],
+            metrics=[
+                (values.latest(runs_max, until_us), means.latest(hours_max, until_us))
+                for values, means in metrics
+            ],
             is_hourly=is_new_day or end == len(runs),
             replayed_since_us=since_us,
         )

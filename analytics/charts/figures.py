@@ -26,7 +26,14 @@ from analytics.charts.parts import (
     run_markers,
     time_figure,
 )
-from analytics.charts.units import milliseconds, unit_of
+from analytics.charts.units import (
+    axis_unit,
+    format_metric,
+    format_number,
+    metric_title,
+    milliseconds,
+    unit_of,
+)
 
 SPIKE_SHARE: Final = 0.3
 """Failure rate above which a job is considered to have a failure spike."""
@@ -67,6 +74,28 @@ def durations(runs: Sequence[Json], zone: str) -> Figure:
     return time_figure(traces, clock, unit, height=280)
 
 
+def metric_values(metric: Json, zone: str) -> Figure:
+    """Build a small chart of the latest values of one of a job's metrics."""
+    runs = metric["latest"][::-1]
+    clock = chart_clock_for((run["scheduled_time"] for run in runs), zone)
+    size, unit = axis_unit(max(abs(run["value"]) for run in runs), metric["unit"])
+    markers = run_markers(
+        escape_for_plotly(metric["name"]),
+        [clock.position(run["scheduled_time"]) for run in runs],
+        [run["value"] / size for run in runs],
+        color=ACCENT,
+        ids=[run["execution_id"] for run in runs],
+        words=[
+            f"{clock.label(run['scheduled_time'])}<br>{format_metric(run['value'], metric['unit'])}"
+            for run in runs
+        ],
+        size=5,
+    )
+    figure = time_figure([markers | {"showlegend": False}], clock, unit, height=170)
+    figure["layout"]["yaxis"]["rangemode"] = "tozero"
+    return figure
+
+
 def failure_rates(points: Sequence[Json], zone: str) -> Figure:
     """Build a chart of a job's rolling failure rate, with a line at the spike threshold."""
     clock = chart_clock_for((point["scheduled_time"] for point in points), zone)
@@ -92,9 +121,7 @@ def runs_with_expected_range(data: Json, zone: str) -> Figure:
     If the runs have a `level`, it is drawn as a line.
     """
     runs = [run for run in data["runs"] if run["value"] is not None]
-    size, unit = 1, str(data["unit"])
-    if unit == "ms":
-        size, unit = unit_of(max((run["value"] for run in runs), default=0.0))
+    size, unit = axis_unit(max((abs(run["value"]) for run in runs), default=0.0), data["unit"])
     clock = chart_clock_for((run["scheduled_time"] for run in runs or data["runs"]), zone)
     x = [clock.position(run["scheduled_time"]) for run in runs]
 
@@ -118,11 +145,12 @@ def runs_with_expected_range(data: Json, zone: str) -> Figure:
                 size=9 if flagged else 5,
             )
         )
-    figure = time_figure(traces, clock, unit, height=340)
+    title = escape_for_plotly(metric_title(data["metric"])) if data.get("metric") else ""
+    figure = time_figure(traces, clock, ", ".join(filter(None, (title, unit))), height=340)
     # Scale the axis to the runs. After a volatile period the band is wide and would flatten them.
     values = [run["value"] / size for run in runs] or [1.0]
     padding = 0.25 * (max(values) - min(0.0, *values))
-    low = min(0.0, *values) - (padding if min(values) < 0 else 0)
+    low = min(0.0, *values) - (padding / 4 if min(values) < padding / 4 else 0)  # shows a zero
     figure["layout"]["yaxis"]["range"] = [low, max(values) + padding]
     changes = [
         (clock.position(deploy["scheduled_time"]), deploy["version"]) for deploy in data["deploys"]
@@ -137,10 +165,12 @@ def runs_with_expected_range(data: Json, zone: str) -> Figure:
 
 
 def _run_hover_text(run: Json, clock: ChartClock, size: float, unit: str) -> str:
-    text = f"{clock.label(run['scheduled_time'])}<br>{run['value'] / size:.3g} {unit}"
+    value = f"{format_number(run['value'] / size)} {unit}".strip()
+    text = f"{clock.label(run['scheduled_time'])}<br>{value}"
     if run["low"] is None or run["high"] is None:
         return text
-    return f"{text}, usually {run['low'] / size:.3g} to {run['high'] / size:.3g}"
+    low, high = (format_number(run[edge] / size) for edge in ("low", "high"))
+    return f"{text}, usually {low} to {high}"
 
 
 def load(measure: Json, zone: str) -> Figure:

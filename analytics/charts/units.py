@@ -10,6 +10,9 @@ from zoneinfo import ZoneInfo
 from engine.core.english import counted
 
 _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
+_SIZES: Final = ((2**40, "TiB"), (2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"))
+_UNIT_SUFFIXES: Final = {"ms": "ms", "seconds": "s", "bytes": "bytes"}
+_METRIC_TITLES: Final = {"": "Duration", "cpu_ms": "CPU time", "peak_memory_bytes": "Peak memory"}
 
 
 def unit_of(longest_ms: float) -> tuple[int, str]:
@@ -20,6 +23,52 @@ def unit_of(longest_ms: float) -> tuple[int, str]:
     """
     units = ((2 * 3_600_000, 3_600_000, "h"), (120_000, 60_000, "min"), (2_000, 1_000, "s"))
     return next(((size, unit) for least, size, unit in units if longest_ms >= least), (1, "ms"))
+
+
+def metric_unit(metric: str) -> str:
+    """Return the unit that ends a metric's name: ms, s or bytes, or else "number".
+
+    The empty name stands for the duration.
+
+    >>> metric_unit("cpu_ms"), metric_unit("lag_seconds"), metric_unit("rows")
+    ('ms', 's', 'number')
+    """
+    return _UNIT_SUFFIXES.get(metric.rpartition("_")[2], "number") if metric else "ms"
+
+
+def metric_title(metric: str) -> str:
+    """Return the name under which a metric is shown."""
+    return _METRIC_TITLES.get(metric, metric)
+
+
+def axis_unit(largest: float, unit: str) -> tuple[float, str]:
+    """Choose the multiple of a unit in which values up to `largest` are shown, and its name."""
+    if unit == "bytes":
+        return next(((size, name) for size, name in _SIZES if largest >= size), (1, "bytes"))
+    if unit == "ms":
+        return unit_of(largest)
+    return 1, "" if unit == "number" else unit
+
+
+def format_number(value: float) -> str:
+    """Format a number with at least three significant digits.
+
+    >>> format_number(1234567.8), format_number(0.93412), format_number(12.0)
+    ('1,234,568', '0.934', '12')
+    """
+    return f"{value:,.0f}" if 100 <= abs(value) < 1e15 else f"{value:.3g}"
+
+
+def format_metric(value: float, unit: str) -> str:
+    """Format the value of a metric in one of the units of `metric_unit`.
+
+    >>> format_metric(3 * 2**20, "bytes"), format_metric(90, "s"), format_metric(1200, "number")
+    ('3 MiB', '1.5 min', '1,200')
+    """
+    if unit in ("ms", "s"):
+        return format_cell(value * (1000 if unit == "s" else 1), "ms")
+    size, name = axis_unit(abs(value), unit)
+    return f"{format_number(value / size)} {name}".strip()
 
 
 def duration(nanoseconds: float | None) -> str:

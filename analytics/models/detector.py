@@ -26,6 +26,8 @@ RANGE_FACTORS: Final = {Sensitivity.LOW: 1.5, Sensitivity.HIGH: 0.7}
 """The factor on the width of the expected range, for the sensitivities that change it."""
 SUSTAINED_DETECTORS: Final = ("lasting_change", "failing_hour")
 """The detectors of persistent anomalies, which examine one value for each hour."""
+METRIC_DETECTORS: Final = ("lasting_change", "duration_outlier")
+"""The detectors of durations that also examine metrics, CPU time and peak memory."""
 REPLACED_DETECTORS: Final = {
     "duration_seasonal": "duration_outlier",
     "duration_spike": "duration_outlier",
@@ -45,6 +47,7 @@ class Signal(StrEnum):
     FAILURES = "failures"
     CADENCE = "cadence"
     MIXED = "mixed"
+    METRIC = "metric"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -194,7 +197,7 @@ def judge(name: str, runs: Runs) -> DetectorResult:
     factor = RANGE_FACTORS.get(runs.sensitivity)
     if factor is None or result.lasting is not None or detector.signal is Signal.CADENCE:
         return result
-    return result.widened(factor)
+    return result if runs.metric else result.widened(factor)  # a metric has its own scale
 
 
 def _run(detector: type[Detector], runs: Runs) -> DetectorResult:

@@ -6,6 +6,7 @@ import math
 from typing import Final
 from zoneinfo import ZoneInfo
 
+from analytics.charts.units import format_metric
 from engine.core.clock import to_datetime
 from engine.core.ids import Instant
 
@@ -28,11 +29,20 @@ def format_with_unit(value: float, unit: str) -> str:
         return f"{value:.0%}".replace("%", " %")
     if unit == "%":
         return f"{value:+.0f} %"
+    if unit in ("number", "bytes"):
+        return format_metric(value, unit)
     if unit not in ("ms", "s"):
         return f"{value:.2f} {unit}"
     seconds = value / 1000 if unit == "ms" else value
     size, name = _duration_unit(seconds)
     return f"{seconds / size:.{0 if name == 'ms' else 1}f} {name}"
+
+
+def format_change(before: float, after: float, unit: str) -> str:
+    """Format two values of any unit as "A to B"."""
+    if unit == "ms":
+        return format_duration_change(before, after)
+    return f"{format_with_unit(before, unit)} to {format_with_unit(after, unit)}"
 
 
 def format_duration_change(before_ms: float, after_ms: float) -> str:

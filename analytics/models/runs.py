@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import math
+from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from itertools import groupby
 from typing import Any, Final
 
 import numpy as np
@@ -11,6 +14,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from engine.core.clock import DAY_US
+from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Sensitivity
 
 _SCHEDULE_ENDED_US: Final = 8 * DAY_US
@@ -45,6 +49,8 @@ class Runs:
             it started all of them.
         run_counts, failure_counts: if each element stands for an hour, the number of its runs and
             of its failed runs.
+        metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
+            values, so that the detectors of durations can examine it.
     """
 
     ids: NDArray[np.str_]
@@ -60,6 +66,7 @@ class Runs:
     is_scheduled: NDArray[np.bool_] | None = None
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
+    metric: str = ""
 
     def __len__(self) -> int:
         return len(self.at_us)
@@ -93,6 +100,11 @@ class Runs:
         """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""
         names = [name for name in (*_ARRAYS, *_OPTIONAL_ARRAYS) if getattr(self, name) is not None]
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
+
+    def latest(self, most: int, until_us: Instant) -> Runs:
+        """Return the last `most` runs that were due by a time."""
+        end = int(np.searchsorted(self.at_us, until_us, side="right"))
+        return self.only(slice(max(0, end - most), end))
 
     def without_imported_lateness(self) -> Runs:
         """Return the runs with a lateness of NaN for imported ones, for a job with dependencies.
@@ -139,6 +151,32 @@ class Runs:
             attempts=np.ones(size, dtype=np.int64),
             version=np.ones(size, dtype=np.int64),
         )
+
+
+def row_ranges(table: pa.Table, *columns: str) -> dict[tuple[str, ...], slice]:
+    """Return the rows of each combination of values, in a table that is ordered by the columns."""
+    ranges, start = {}, 0
+    for key, rows in groupby(zip(*(table[name].to_pylist() for name in columns), strict=True)):
+        end = start + len(list(rows))
+        ranges[key], start = slice(start, end), end
+    return ranges
+
+
+def metric_series(table: pa.Table) -> dict[JobId, list[Runs]]:
+    """Split the result of the history's `job_metrics` query into the series of each job."""
+    runs, series = Runs.of_table(table, "UTC"), defaultdict(list)
+    for (job, metric), rows in row_ranges(table, "job_id", "metric").items():
+        series[job].append(replace(runs.only(rows), metric=metric))
+    return dict(series)
+
+
+def metric_pairs(
+    series: Iterable[Runs], hourly: Iterable[Runs], job: Runs
+) -> list[tuple[Runs, Runs]]:
+    """Pair each metric's runs with its hourly means, in the time zone and sensitivity of a job."""
+    hours = {means.metric: replace(means, timezone=job.timezone) for means in hourly}
+    own = (replace(runs, timezone=job.timezone, sensitivity=job.sensitivity) for runs in series)
+    return [(runs, hours.get(runs.metric, runs.only(slice(0)))) for runs in own]
 
 
 def to_float_array(values: pa.Array) -> NDArray[np.float64]:

@@ -33,6 +33,7 @@ def create_services(node: NodeContext) -> Services:
             epoch=node.epoch,
             jobs_max=node.config.metrics.prometheus.jobs_max,
             successes=replication.queries.last_successes,
+            last_metrics=replication.queries.last_metrics,
         ),
         node=node.control,
         tasks=node.tasks,

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import threading
 from bisect import bisect_left
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from itertools import accumulate
 from typing import Final, TypeAlias
 
@@ -29,6 +30,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of
+from engine.model.runs.report import AttemptReport
 from engine.state.messages import Committed
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -51,6 +53,9 @@ INITIAL_STATUSES: Final = (Status.SUCCESS.value, Status.FAILED.value)
 
 A counter that only appears with the first failure would hide that failure.
 """
+JOB_METRICS_MAX: Final = 20
+"""The number of a job's reported metrics that get a series, in the order of their names."""
+_NO_VALUES: Final[Mapping[str, float]] = {}
 _US: Final = 1e6
 _SCHEDULE, _SUCCESS = Trigger.SCHEDULE, Status.SUCCESS
 
@@ -77,7 +82,7 @@ class _Histogram:
 class _JobCounters:
     """This node's run counters for one job, or for all jobs beyond the label limit."""
 
-    __slots__ = ("durations", "ended", "late_us", "missed_us", "retries", "succeeded_us")
+    __slots__ = ("durations", "ended", "late_us", "missed_us", "retries", "succeeded_us", "values")
 
     def __init__(self) -> None:
         self.ended: dict[str, int] = dict.fromkeys(INITIAL_STATUSES, 0)
@@ -86,6 +91,8 @@ class _JobCounters:
         self.late_us: int | None = None
         self.missed_us: Instant = 0
         self.succeeded_us: Instant = 0
+        self.values: Mapping[str, float] = _NO_VALUES
+        """The metrics, CPU time and peak memory of the last successful run."""
 
     def add(self, other: _JobCounters) -> None:
         """Add the counters of a job that no longer has its own labels."""
@@ -110,6 +117,7 @@ class RunMetrics(Collector):
         epoch: returns the epoch in which this node owns scheduling, or 0 if it does not.
         jobs_max: the maximum number of jobs with their own series.
         successes: returns when jobs last succeeded, from the history; called once per leadership.
+        last_metrics: returns the values of those runs as (job, name, value), likewise.
     """
 
     def __init__(
@@ -120,12 +128,16 @@ class RunMetrics(Collector):
         epoch: Callable[[], int],
         jobs_max: int,
         successes: Callable[[Collection[JobId]], Mapping[JobId, Instant]] = lambda _: {},
+        last_metrics: Callable[
+            [Collection[JobId]], Iterable[tuple[JobId, str, float]]
+        ] = lambda _: (),
     ):
         self._view = view
         self._clock = clock
         self._epoch = epoch
         self._jobs_max = jobs_max
         self._successes = successes
+        self._last_metrics = last_metrics
         self._own_epoch = self._loaded_epoch = 0
         self._lock = threading.Lock()
         self._runs: dict[JobId, _JobCounters] = {}
@@ -186,6 +198,8 @@ class RunMetrics(Collector):
             runs.durations.add((event.completed_us - execution.started_us) / _US)
         if status is _SUCCESS:
             runs.succeeded_us = event.completed_us
+            report = event.result.report if event.result else None
+            runs.values = _values_of(report) if report else _NO_VALUES
         elif outcome_of(status, event.reason) is Outcome.MISSED:
             self._missed += 1
             runs.missed_us = event.completed_us
@@ -215,6 +229,7 @@ class RunMetrics(Collector):
         if epoch:
             yield from self._state_gauges(jobs)
             yield from _last_run_gauges([*rows, (OVERFLOW_LABELS, self._other_jobs)])
+            yield from _value_gauges(rows)
 
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
@@ -232,15 +247,20 @@ class RunMetrics(Collector):
 
     def _load_last_successes(self, jobs: Collection[Job]) -> bool:
         """Load the jobs' last successes from the history, and return whether that worked."""
+        job_ids = [job.id for job in jobs]
+        values: dict[JobId, dict[str, float]] = defaultdict(dict)
         try:
-            successes = self._successes([job.id for job in jobs]) if jobs else {}
+            successes = self._successes(job_ids) if jobs else {}
+            for job_id, name, value in self._last_metrics(job_ids) if successes else ():
+                values[job_id][name] = value
         except Exception as error:  # without the history, all other metrics still work
             log.warning("last job successes not loaded", error=str(error))
             return False
         with self._lock:
             for job_id, succeeded_us in successes.items():
                 runs = self._counters_for(job_id)
-                runs.succeeded_us = max(runs.succeeded_us, succeeded_us)
+                if succeeded_us > runs.succeeded_us:
+                    runs.succeeded_us, runs.values = succeeded_us, values[job_id]
         return True
 
     def _totals(self) -> Iterator[Metric]:
@@ -303,6 +323,33 @@ def _last_run_gauges(rows: _Rows) -> Iterator[Metric]:
         if runs.missed_us:
             missed.add_metric(labels, runs.missed_us / _US)
     yield from (success, late, missed)
+
+
+def _values_of(report: AttemptReport) -> dict[str, float]:
+    """Return an attempt's metrics, CPU time and peak memory, by their names in the history."""
+    cpu_ms = None if report.cpu_us is None else report.cpu_us / 1000
+    values = {"cpu_ms": cpu_ms, "peak_memory_bytes": report.peak_memory_bytes, **report.metrics}
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def _value_gauges(rows: _Rows) -> Iterator[Metric]:
+    """Yield the metrics, CPU time and peak memory of each job's last successful run."""
+    cpu = _gauge("cpu_seconds", "CPU time of the job's last successful run.")
+    memory = _gauge("peak_memory_bytes", "Peak memory of the job's last successful run.")
+    reported = GaugeMetricFamily(
+        "chronos_job_metric",
+        "A metric that the job's last successful run reported.",
+        labels=(*LABELS, "metric"),
+    )
+    for labels, runs in rows:
+        values = dict(runs.values)
+        if "cpu_ms" in values:
+            cpu.add_metric(labels, values.pop("cpu_ms") / 1000)
+        if "peak_memory_bytes" in values:
+            memory.add_metric(labels, values.pop("peak_memory_bytes"))
+        for name in sorted(values)[:JOB_METRICS_MAX]:
+            reported.add_metric((*labels, name), values[name])
+    yield from (cpu, memory, reported)
 
 
 def _counter_metrics(rows: _Rows) -> Iterator[Metric]:

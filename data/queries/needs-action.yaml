@@ -1,5 +1,5 @@
 title: "Jobs that need action"
-description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies."
+description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies that do harm."
 sql: |
   WITH losses AS (
     SELECT job_id, job, completed_at, is_failure, missed, coalesce(cause_line, nullif(error, ''), reason) AS why
@@ -25,14 +25,16 @@ sql: |
     ) AS problem
     FROM streaks
     UNION ALL BY NAME
-    SELECT 2 AS rank, job_id, coalesce(present_name, job) AS job, score AS size, first_at AS since, evidence AS detail,
-      if(type = 'slowdown', 'Slower than it used to be', 'Unusual runs') AS problem
+    SELECT if(harm = 'high', 2, 3) AS rank, job_id, coalesce(present_name, job) AS job, score AS size, first_at AS since, evidence AS detail,
+      CASE WHEN type = 'slowdown' THEN 'Slower than it used to be'
+        WHEN type = 'metric' THEN if(value = 0, 'A metric dropped to zero', 'Unusual metric')
+        ELSE 'Unusual runs' END AS problem
     FROM anomalies LEFT JOIN (
       SELECT job_id, arg_max(namespace || '/' || job_name, raft_index) AS present_name FROM job_versions GROUP BY job_id
     ) USING (job_id)
-    WHERE state = 'open' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
+    WHERE state = 'open' AND harm <> 'low' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
       AND job_id NOT IN (SELECT job_id FROM streaks)
-    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY type = 'slowdown' DESC, score DESC, id) = 1
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY harm = 'high' DESC, type = 'slowdown' DESC, score DESC, id) = 1
   )
   SELECT job, problem, since, left(detail, 200) AS detail,
     format('{:,} {} action.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need')) AS summary

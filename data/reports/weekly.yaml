@@ -15,3 +15,4 @@ queries:
   # Scripts index the sections of the JSON result, so add new ones at the end.
   - {query: needs-action, title: Needs action, table: needs_action, limit: 25, leading: true}
   - {query: changes-by-job, title: What changed, table: changes, limit: 25, leading: true}
+  - {query: changed-metrics, title: Metrics that changed, table: metrics, limit: 25, leading: true}

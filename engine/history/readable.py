@@ -156,3 +156,17 @@ def read_job_runs(
         return db.sql(sql("job_hours"), params=values).to_arrow_table()
     values |= {"with_injected": with_injected, "until": until_us, **ended._asdict()}
     return db.sql(sql("job_runs"), params=values).to_arrow_table()
+
+
+def read_job_metrics(
+    db: duckdb.DuckDBPyConnection,
+    job_ids: Sequence[JobId],
+    most: int,
+    *,
+    by_hour: bool = False,
+    metric: str | None = None,
+    until_us: int | None = None,
+) -> pa.Table:
+    """Return the latest `most` values of each metric of some jobs, as `job_metrics.sql` says."""
+    values = {"jobs": list(job_ids), "most": most, "by_hour": by_hour, "metric": metric}
+    return db.sql(sql("job_metrics"), params=values | {"until": until_us}).to_arrow_table()

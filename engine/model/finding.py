@@ -47,7 +47,7 @@ class Finding:
     Attributes:
         id: a hash of the job, detector and first run, so that repeated reports create no
             duplicates.
-        signal: duration, failures, cadence or mixed.
+        signal: duration, failures, cadence, metric or mixed.
         first_us: the fire time of the first unusual run, in microseconds UTC.
         last_us: the fire time of the latest unusual run.
         runs: the number of runs outside the expected range.
@@ -64,6 +64,7 @@ class Finding:
         recorded_us: when an imported job's anomaly was recorded, since its runs may be years old.
         feedback: a user's judgement. An anomaly with feedback does not expire.
         repeats: how often the event repeats, if the feedback is that it was expected.
+        metric: the metric that was unusual, such as `rows` or `cpu_ms`, if the signal is `metric`.
     """
 
     id: str
@@ -88,6 +89,7 @@ class Finding:
     recorded_us: Instant = 0
     feedback: Feedback | None = None
     repeats: Recurrence | None = None
+    metric: str = ""
 
     def ended_before(self, before_us: Instant) -> bool:
         """Return whether the anomaly is resolved, and was last seen or imported before a time."""

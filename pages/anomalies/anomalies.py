@@ -36,6 +36,7 @@ from app.console.widgets.comments import comments
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, list_and_details
 from engine.core.english import counted
+from engine.model.runs.failure_text import failure_text
 from pages.anomalies import feedback
 from pages.anomalies.charts import DETECTOR, detector_chart, detector_choice, hours_chart
 from pages.anomalies.feedback import CHOSEN
@@ -50,10 +51,11 @@ STATES = ["open", "acknowledged", "muted", "resolved"]
 DEFAULT_STATES = ["open", "acknowledged"]
 PACE_S = 5.0
 TYPE = "type"
-AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier"]
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
 TYPES: dict[AnomalyType, tuple[str, str]] = {
     "slowdown": ("Slowdown", "orange"),
     "failures": ("Failures", "red"),
+    "metric": ("Metric", "yellow"),
     "irregular": ("Irregular runs", "violet"),
     "outlier": ("Outlier", "blue"),
     "speedup": ("Speedup", "green"),
@@ -98,7 +100,7 @@ def _overview(console: Console) -> None:
     }
 
     def fetch(page: PageRequest) -> Rows[types.Finding]:
-        query = filters | page.query | {"sort": "longest"}
+        query = filters | page.query | {"sort": "harm"}
         listed: types.Findings = console.client.request("GET", "/api/v1/findings", query)
         return Rows(listed["findings"], listed["total"], listed["next_cursor"])
 
@@ -221,6 +223,8 @@ def _list(
         name = text(anomaly["job_name"], Link("", {CHOSEN: anomaly["id"], DETECTOR: ""}))
         state = [] if anomaly["state"] == "open" else [badge(feedback.state_label(anomaly), "gray")]
         kind = badge(*TYPES[anomaly.get("type", "outlier")])
+        if anomaly.get("harm") == "low":
+            state.append(badge("low harm", "gray"))
         return lines([name, kind, *state], anomaly["evidence"])
 
     actions: list[Action[types.Finding]] = [
@@ -230,7 +234,7 @@ def _list(
     table(
         console,
         fetch,
-        [Column("Longest-lasting first", summary, style="prose")],
+        [Column("Most harmful first", summary, style="prose")],
         key=TABLE,
         noun="anomaly",
         identify=itemgetter("id", "job_name"),
@@ -315,7 +319,7 @@ def _affected_runs(console: Console, finding: types.Finding, affected: types.Ano
                 order=itemgetter("duration_ms"),
                 style="number",
             ),
-            Column("Error", itemgetter("error"), style="prose"),
+            Column("Error", failure_text, style="prose"),
         ]
         identify = itemgetter("execution_id", "scheduled_time")
         table(

@@ -54,7 +54,10 @@ def detector_chart(
     is_long = is_old or name in ("lasting_change", "failing_hour")
     try:
         data = console.client.jobs.anomalies(
-            job_id, detector=name, runs=LONG_CHART_RUNS if is_long else None
+            job_id,
+            detector=name,
+            runs=LONG_CHART_RUNS if is_long else None,
+            metric=(finding and finding.get("metric")) or None,
         )
     except ApiError as error:
         show_error(error)
@@ -106,15 +109,18 @@ def _runs_chart(console: Console, data: types.Anomalies) -> None:
 
 
 def _with_durations(data: types.Anomalies) -> types.Anomalies:
-    """Return the result of the slowdown detector, whose values are levels, with real durations."""
+    """Return the result of the slowdown detector, whose values are levels, with real values."""
     runs = [
-        # A node of an earlier release does not return `duration_ms`.
-        run | {"level": run["value"], "value": run.get("duration_ms", run["value"])}
-        if run["value"] is not None
-        else run
+        run | {"level": run["value"], "value": _measured(run)} if run["value"] is not None else run
         for run in data["runs"]
     ]
     return {**data, "runs": runs}
+
+
+def _measured(run: Mapping[str, Any]) -> float | None:
+    # Nodes of earlier releases return only the later of these fields.
+    value: float | None = run.get("measured", run.get("duration_ms", run["value"]))
+    return value
 
 
 def _runs(console: Console, data: types.Anomalies, zone: str, ids: list[str]) -> None:
@@ -128,7 +134,7 @@ def _runs(console: Console, data: types.Anomalies, zone: str, ids: list[str]) ->
             order=itemgetter("scheduled_time"),
         ),
         Column(
-            f"Value ({data['unit']})",
+            "Value" if data["unit"] == "number" else f"Value ({data['unit']})",
             lambda run: None if run["value"] is None else f"{round(run['value'], 2):,}",
             order=itemgetter("value"),
             style="number",
@@ -149,7 +155,7 @@ def _runs(console: Console, data: types.Anomalies, zone: str, ids: list[str]) ->
 
 def _detector_titles(data: types.Anomalies) -> dict[str, str]:
     titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
-    return titles | {"lasting_change": "Slowdown or speedup"}
+    return titles if data.get("metric") else titles | {"lasting_change": "Slowdown or speedup"}
 
 
 def detector_choice(data: types.Anomalies, *, expanded: bool = False) -> None:

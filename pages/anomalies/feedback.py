@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, Literal
 import pandas as pd
 import streamlit as st
 
+from analytics.feedback import LEVEL_DETECTORS
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import percent
@@ -46,7 +47,7 @@ def buttons(console: Console, finding: types.Finding, note: str) -> None:
     ):
         _send(console, identity, {"feedback": "false_positive", "note": note})
     icon = ":material/event_available:"
-    is_ongoing = finding.get("type") in ("slowdown", "speedup") and finding["state"] != "resolved"
+    is_ongoing = finding["detector"] in LEVEL_DETECTORS and finding["state"] != "resolved"
     if is_ongoing or finding["detector"] == "failing_hour":
         effect = "Accept this as the job's normal behavior."
         if st.button(

@@ -33,6 +33,7 @@ from pages.jobs.definition import protocol_of, target_card
 from pages.jobs.dependencies import dependency_links
 from pages.jobs.duration_chart import RUNS_SHOWN, SELECTION, duration_chart
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
+from pages.jobs.metric_charts import metric_charts
 from pages.jobs.notices import notices_card
 from pages.jobs.placement import show_placement
 from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
@@ -85,7 +86,8 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
             page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
             _last_error(console, job, page)
             _recent_runs(console, job, page["executions"])
-            _metrics(console, job)
+            metric_charts(console, job, RUNS_SHOWN)
+            _figures(console, job)
 
 
 def _now() -> datetime:
@@ -193,7 +195,7 @@ def _recent_runs(console: Console, job: types.Job, runs: list[types.Execution]) 
         console.go("execution", id=selected[0]["id"])
 
 
-def _metrics(console: Console, job: types.Job) -> None:
+def _figures(console: Console, job: types.Job) -> None:
     runs = RunFilter(TimeRange.parse("30d", "", "UTC"), job=job["id"])
     stats = console.client.jobs.stats(job["id"], window=runs.period.window)
     with card("Last 30 days", key="job_figures"):

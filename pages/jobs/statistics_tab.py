@@ -17,6 +17,7 @@ from app.console.widgets.heatmaps import choose_measure, week_heatmap
 from app.console.widgets.layout import card
 from app.console.widgets.run_filter import RunFilter, local_time, open_in_sql, run_links
 from app.console.widgets.time_range import ALL_TIME, time_range_control
+from pages.jobs.metric_charts import metric_charts
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -54,6 +55,8 @@ def statistics_tab(console: Console, job: types.Job) -> None:
         st.markdown(_summary(stats), width="content")
         open_in_sql(console, runs.sql(console, TOTALS))
     _durations(console, job, stats, replace(runs, where=()))
+    if stats.get("metrics"):
+        metric_charts(console, job, LATEST_RUNS, period.since, period.until)
     caption = f"scheduled, event and workflow runs, in the time zone {job['timezone']}"
     with card("Runs by hour of the week", caption, key="job_week"):
         measure = choose_measure("job_week_show", "Duration", "mean")

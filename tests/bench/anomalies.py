@@ -83,13 +83,13 @@ def chronos_finds(change: str, runs: Runs) -> bool:
     )
 
 
-def count_alarms(runs: Runs, step: int = 1) -> int:
+def count_alarms(runs: Runs, step: int = 1, metrics: Sequence[Runs] = ()) -> int:
     """Count the anomalies that are recorded if the job is examined after every `step` runs."""
     known: dict[str, Finding] = {}
     for end in range(step, len(runs) + 1, step):
-        for found in watch(
-            "job", runs.only(slice(end)), int(runs.at_us[end - 1]), None, [*known.values()]
-        ):
+        past, now_us = runs.only(slice(end)), int(runs.at_us[end - 1])
+        series = [(metric.only(slice(end)),) * 2 for metric in metrics]
+        for found in watch("job", past, now_us, None, [*known.values()], metrics=series):
             stored = next((old for old in known.values() if is_same_episode(old, found)), None)
             if stored is None:
                 known[found.id] = found

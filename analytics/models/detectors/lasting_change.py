@@ -1,19 +1,22 @@
-"""Reports large level shifts and steady growth of a job's durations as slowdowns and speedups."""
+"""Reports large level shifts and steady growth of a job's durations or of a metric."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import ClassVar, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.charts.units import metric_unit
 from analytics.models.baseline import HOURS_MAX, Baseline, find_baseline
 from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
-from analytics.models.formatting import format_duration_change, format_local_day
+from analytics.models.formatting import format_change, format_local_day
+from analytics.models.metric_habits import is_counter, zero_habits
 from analytics.models.runs import Runs
+from analytics.models.scale import Scale, is_reported, scale_of
 from analytics.stats.change_points import (
     AFTER_MIN,
     BEFORE_MIN,
@@ -30,11 +33,8 @@ from engine.core.clock import DAY_US
 
 Floats = NDArray[np.float64]
 
-SLOWER: Final = float(np.log(1.25))
-FASTER: Final = float(np.log(2.0))
-"""A run that takes under half as long may have no work left. Smaller speedups are not reported."""
 RECOVERED: Final = 0.5
-"""An anomaly ends once the level is within this fraction of those distances from normal."""
+"""An anomaly ends once the level is within this fraction of the expected range from normal."""
 GRADUAL_MIN: Final = 5
 """A change is gradual if a slope that begins this many values before its shift fits better."""
 GROWTH_STAGES: Final = 3
@@ -63,28 +63,39 @@ class LastingChange:
 
     def judge(self, runs: Runs) -> DetectorResult:
         """Score the level of recent durations (`value`) against the normal range."""
+        scale = scale_of(runs)
+        if runs.metric:
+            # Zeros are left to the outlier detector, which reports them at once.
+            is_level = runs.duration_ms > 0
+            if not is_level.all():
+                result = self.judge(runs.only(is_level))
+                result = result if _can_shift(runs, scale) else replace(result, lasting=())
+                return result.spread(np.flatnonzero(is_level), len(runs))
+            runs = replace(runs, duration_ms=runs.duration_ms / scale.step)
         value, normal = _trailing_medians(runs)
-        score = _score(value - normal)
+        score = _score(value - normal, scale)
         width = np.ones(len(runs))
         baseline = find_baseline(runs)
         anomalies = []
-        changes = list(_changes(baseline))
+        changes = list(_changes(baseline, scale))
         if all(change.end < len(baseline.at_us) for change in changes):
-            changes += _growth(baseline, changes[-1].end if changes else 0)
+            changes += _growth(baseline, changes[-1].end if changes else 0, scale)
         for change in changes:
-            anomaly = _describe(change, baseline, runs)
+            if runs.metric and not _matters(change, runs, scale):
+                continue
+            anomaly = _describe(change, baseline, runs, scale)
             anomalies.append(anomaly)
             during = slice(anomaly.first, anomaly.last + 1)
             hours = np.searchsorted(baseline.at_us, runs.at_us[during], side="right") - 1
             value[during] = change.levels[np.minimum(hours, change.end - 1)]
             normal[during], width[during] = change.normal, RECOVERED
-            score[during] = _score(value[during] - change.normal) / RECOVERED
+            score[during] = _score(value[during] - change.normal, scale) / RECOVERED
         return DetectorResult(
-            unit="ms",
-            value=np.expm1(value),
-            expected=np.expm1(normal),
-            low=np.maximum(0.0, np.expm1(normal - width * FASTER)),
-            high=np.expm1(normal + width * SLOWER),
+            unit=metric_unit(runs.metric),
+            value=scale.from_log(value),
+            expected=scale.from_log(normal),
+            low=scale.from_log(np.maximum(0.0, normal - width * np.log(scale.level_fall))),
+            high=scale.from_log(normal + width * np.log(scale.level_rise)),
             score=np.where(np.isnan(runs.duration_ms), np.nan, score),
             lasting=tuple(anomalies),
         )
@@ -108,6 +119,19 @@ class _Change:
     levels: Floats
 
 
+def _can_shift(runs: Runs, scale: Scale) -> bool:
+    """Return whether a metric with zeros or negative values has a level at all."""
+    return not scale.is_signed and not zero_habits(runs)[0][-1]
+
+
+def _matters(change: _Change, runs: Runs, scale: Scale) -> bool:
+    """Return whether a metric changed by more than a tiny amount, and is not just counting up."""
+    before, after = scale.from_log(np.array([change.normal, change.levels[change.end - 1]]))
+    if is_reported(runs.metric) and is_counter(runs.duration_ms)[-1] and after > before:
+        return False
+    return bool(abs(after - before) >= scale.difference_min)
+
+
 def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:
     """Return, for each run, the median log duration of the last few runs and of the last 400."""
     values = np.log1p(runs.duration_ms)
@@ -118,9 +142,11 @@ def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:
     return recent, normal
 
 
-def _score(apart: Floats) -> Floats:
+def _score(apart: Floats, scale: Scale) -> Floats:
     """Return distances from the normal level, where 1 is the edge of the expected range."""
-    return np.maximum(apart / SLOWER, -apart / FASTER)
+    return np.asarray(
+        np.maximum(apart / np.log(scale.level_rise), -apart / np.log(scale.level_fall))
+    )
 
 
 def _edges(baseline: Baseline) -> list[int]:
@@ -134,7 +160,7 @@ def _levels(baseline: Baseline) -> Floats:
     return np.repeat(levels, np.diff(_edges(baseline)))
 
 
-def _changes(baseline: Baseline) -> Iterator[_Change]:
+def _changes(baseline: Baseline, scale: Scale) -> Iterator[_Change]:
     """Yield the stretches in which the level is far from the normal level before them."""
     if baseline.shifted_us is None:
         return
@@ -146,13 +172,13 @@ def _changes(baseline: Baseline) -> Iterator[_Change]:
             continue
         normal = float(np.median(levels[:begin][is_normal[:begin]][-BEFORE_MAX:]))
         first_step = begin
-        if _score(levels - normal)[begin] < 1:
+        if _score(levels - normal, scale)[begin] < 1:
             first_step = _first_step(levels, is_normal, edges[1 : number + 1])
             normal = float(levels[first_step - 1]) if first_step < begin else normal
         apart = levels - normal
-        if _score(apart)[begin] < 1:
+        if _score(apart, scale)[begin] < 1:
             continue
-        is_off = (_score(apart) >= RECOVERED) & (apart * apart[begin] > 0)
+        is_off = (_score(apart, scale) >= RECOVERED) & (apart * apart[begin] > 0)
         end = next((start for start in edges[number:-1] if not is_off[start]), len(levels))
         earlier = np.flatnonzero(is_normal[:first_step])[-BEFORE_MAX:]
         rows = np.append(earlier, np.arange(first_step, min(first_end, begin + BEFORE_MAX)))
@@ -162,23 +188,23 @@ def _changes(baseline: Baseline) -> Iterator[_Change]:
         is_normal[begin:end] = False
 
 
-def _growth(baseline: Baseline, since: int) -> list[_Change]:
+def _growth(baseline: Baseline, since: int, scale: Scale) -> list[_Change]:
     """Return the steady growth that lasts until the latest value, if any began after `since`.
 
     A slope has no level shifts, because each stretch of it varies as much as it differs from the
     next. The latest values are therefore split into stages, of which each must exceed the last.
     """
-    at_us, values = baseline.at_us, baseline.values
+    at_us, values, rise = baseline.at_us, baseline.values, float(np.log(scale.level_rise))
     size = (len(values) - since) // GROWTH_STAGES
     while size >= STAGE_VALUES_MIN:
         start = len(values) - GROWTH_STAGES * size
         stages = [trimmed_mean(stage) for stage in np.split(values[start:], GROWTH_STAGES)]
         # Differences between neighbors show the noise without the slope.
         error = MAD_TO_DEVIATION * np.median(np.abs(np.diff(values[start:]))) / np.sqrt(size)
-        step_min = max(SLOWER / GROWTH_STAGES, GROWTH_ERRORS * float(error))
+        step_min = max(rise / GROWTH_STAGES, GROWTH_ERRORS * float(error))
         levels = running_median(values, STAGE_VALUES_MIN + 1)
         levels[-STAGE_VALUES_MIN // 2 :] = trimmed_mean(values[-STAGE_VALUES_MIN:])
-        is_slow = levels >= stages[0] + SLOWER
+        is_slow = levels >= stages[0] + rise
         is_long = at_us[-1] - at_us[start] >= GROWTH_US_MIN
         if is_long and is_slow[-1] and min(np.diff(stages)) >= step_min:
             begin = start + size + int(np.argmax(is_slow[start + size :]))
@@ -202,17 +228,26 @@ def _first_step(levels: Floats, is_normal: NDArray[np.bool_], shifts: Sequence[i
     return first
 
 
-def _describe(change: _Change, baseline: Baseline, runs: Runs) -> SustainedAnomaly:
-    """Describe a change by its levels and dates, and locate it among the runs."""
+def _describe(change: _Change, baseline: Baseline, runs: Runs, scale: Scale) -> SustainedAnomaly:
+    """Describe a change and its latest further shift, and locate it among the runs."""
     at_us, seen_us = baseline.at_us, int(runs.at_us[-1])
     since_us, is_over = int(at_us[change.onset]), change.end < len(at_us)
-    summary = format_duration_change(*np.expm1([change.normal, change.levels[change.end - 1]]))
+
+    def describe_step(before: float, after: float) -> str:
+        old, new = scale.from_log(np.array([before, after]))
+        return format_change(old, new, metric_unit(runs.metric))
+
+    summary = describe_step(change.normal, change.levels[change.end - 1])
     summary += f", since {format_local_day(since_us, runs.timezone, seen_us)}"
     last = len(runs) - 1
     if is_over:
         summary += f" until {format_local_day(int(at_us[change.end]), runs.timezone, seen_us)}"
         # It ends with the run that confirms the recovery, which for a weekly job is weeks later.
         last = int(np.searchsorted(runs.at_us, at_us[change.end + AFTER_MIN - 1]))
+    levels = change.levels[change.begin : change.end]
+    if len(steps := np.flatnonzero(_score(np.diff(levels), scale) >= 1) + 1):
+        day = format_local_day(int(at_us[change.begin + steps[-1]]), runs.timezone, seen_us)
+        summary += f"; {describe_step(levels[steps[-1] - 1], levels[steps[-1]])} on {day}"
     return SustainedAnomaly(
         first=int(np.searchsorted(runs.at_us, at_us[change.begin])),
         last=last,

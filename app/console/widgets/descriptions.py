@@ -12,7 +12,7 @@ from operator import itemgetter
 from typing import Any
 
 from analytics.charts.clock import format_in_zone
-from analytics.charts.units import milliseconds
+from analytics.charts.units import format_metric, milliseconds
 from app.console.widgets.format import percent
 from engine.core.english import counted
 
@@ -77,6 +77,8 @@ def _describe_measurement(run: Mapping[str, Any], unit: str) -> str:
 def _format_in_unit(unit: str, value: float | None) -> str:
     if unit == "ms":
         return milliseconds(value)
+    if value is not None and unit in ("number", "bytes"):
+        return format_metric(value, unit)
     return "–" if value is None else f"{value:.4g} {unit}"
 
 

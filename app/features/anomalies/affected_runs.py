@@ -12,7 +12,7 @@ from analytics.models.runs import Runs
 from app.features.anomalies.reporting import SEVERAL_JOBS_UNIT
 from app.features.anomalies.schemas import AnomalyRuns
 from engine.core.clock import HOUR_US, rfc3339
-from engine.history.readable import Readable, read_job_runs
+from engine.history.readable import Readable, read_job_metrics, read_job_runs
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding
 from engine.model.jobs.job import Job
@@ -47,8 +47,9 @@ def affected_runs(history: Readable, finding: Finding, job: Job | None) -> Anoma
                 "status": status,
                 "duration_ms": duration_ms,
                 "error": error or "",
+                "cause_line": cause_line or "",
             }
-            for at_us, run_id, status, duration_ms, error in latest
+            for at_us, run_id, status, duration_ms, error, cause_line in latest
         ],
         "hours": [
             {"hour": hour, "runs": runs, "failed": failed} for hour, runs, failed, *_ in hours
@@ -67,15 +68,17 @@ def _filter_kind(finding: Finding) -> str:
 
 
 def _outliers(history: Readable, finding: Finding, job: Job | None) -> list[str]:
-    """Return the IDs of the runs that the chart of a duration outlier flags."""
+    """Return the IDs of the runs that the chart of an outlier flags."""
     name = current_name(finding.detector)
     if name != "duration_outlier":
         return []
     with history.cursor() as db:
-        table = read_job_runs(
-            db, [finding.job_id], runs_needed(), scheduled_only=False, until_us=finding.last_us
-        )
-    runs = Runs.of_table(table, job.spec.timezone if job else "UTC")
+        jobs, most, until_us = [finding.job_id], runs_needed(), finding.last_us
+        if finding.metric:
+            table = read_job_metrics(db, jobs, most, metric=finding.metric, until_us=until_us)
+        else:
+            table = read_job_runs(db, jobs, most, scheduled_only=False, until_us=until_us)
+    runs = replace(Runs.of_table(table, job.spec.timezone if job else "UTC"), metric=finding.metric)
     if job:
         runs = replace(runs, sensitivity=job.spec.anomaly_sensitivity)
     [runs] = examined_series(name, runs)

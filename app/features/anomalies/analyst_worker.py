@@ -18,7 +18,7 @@ from analytics.gaps import NAME as SHARED_GAP
 from analytics.gaps import shared_gaps
 from analytics.imported_history import is_recorded, mark_if_past
 from analytics.models.detector import SUSTAINED_DETECTORS, Signal, detectors, lookback_runs
-from analytics.models.runs import Runs
+from analytics.models.runs import Runs, metric_pairs
 from analytics.shared_failures import BIN_US, QUIET_BINS, Failure, shared_failures
 from app.features.anomalies.import_scanner import ImportScanner
 from app.features.anomalies.progress import AnalysisProgress
@@ -123,8 +123,12 @@ class AnomalyScanner:
         if not self._waiting and not self._imports.is_pending():
             return
         shared = list(self._failed_together(request.now_us))
-        yield from (common for common, _ in shared)
         recorded = self._reader.findings()
+        # An earlier release may have recorded an episode under another key, and so another ID.
+        ids = {(old.detector, old.job_id, old.first_us): old.id for old in recorded}
+        for common, _ in shared:
+            start = common.detector, common.job_id, common.first_us
+            yield replace(common, id=ids.get(start, common.id))
         by_job: dict[JobId, list[Finding]] = defaultdict(list)
         for existing in recorded:
             by_job[existing.job_id].append(existing)
@@ -210,13 +214,18 @@ class AnomalyScanner:
             if job in hourly and (job in with_open or self._may_span_a_day(job, history))
         ]
         hours = self._cache.hourly_values(need_hours, self._hours) if need_hours else {}
+        metric_hours = self._cache.hourly_metrics(need_hours, self._hours)
         for job, history in histories.items():
             zone, recorded = self._jobs.zones.get(workflow_id(job), "UTC"), known.get(job, ())
             try:
                 past, by_hour = history.runs(zone), replace(hours.get(job, NO_HOURS), timezone=zone)
                 sensitivity = self._jobs.sensitivities.get(workflow_id(job), Sensitivity.NORMAL)
                 past = replace(past, sensitivity=sensitivity)
-                yield from watch(job, past, now_us, by_hour, recorded, is_hourly=job in hourly)
+                series = (values.runs(zone, name) for name, values in history.metrics.items())
+                metrics = metric_pairs(series, metric_hours.get(job, ()), past)
+                yield from watch(
+                    job, past, now_us, by_hour, recorded, metrics=metrics, is_hourly=job in hourly
+                )
             except Exception:
                 _LOG.exception("anomaly detection failed for job %s", job)
 

@@ -16,8 +16,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed
-from analytics.feedback import AnomalyType, anomaly_type, can_repeat, count_feedback
+from analytics.feedback import HARMS, AnomalyType, anomaly_type, can_repeat, count_feedback, harm
 from analytics.models.detector import (
+    METRIC_DETECTORS,
     SUSTAINED_DETECTORS,
     current_name,
     detectors,
@@ -103,8 +104,13 @@ async def list_findings(
         AnomalyType | None, Query(alias="type", description="Only anomalies of this type.")
     ] = None,
     sort: Annotated[
-        Literal["newest", "longest"],
-        Query(description="`longest` lists long-lasting anomalies first, and resolved ones last."),
+        Literal["newest", "longest", "harm"],
+        Query(
+            description=(
+                "`longest` lists long-lasting anomalies first, and `harm` the most harmful. Both "
+                "list resolved ones last."
+            )
+        ),
     ] = "newest",
     namespace: Annotated[
         str | None, Query(description="Only anomalies of jobs in this namespace.")
@@ -127,7 +133,7 @@ async def list_findings(
         and (only_type is None or anomaly_type(finding) == only_type)
         and (feedback is None or finding.feedback == feedback)
     ]
-    order = _longest_first if sort == "longest" else _newest_first
+    order = {"newest": _newest_first, "longest": _longest_first, "harm": _most_harmful_first}[sort]
     page, following = page_of(matching, order, limit, cursor, offset)
     page_documents = [
         finding_document(finding, services.view.job(finding.job_id)) for finding in page
@@ -146,6 +152,11 @@ def _longest_first(finding: Finding) -> tuple[int | str, ...]:
     return int(is_resolved), finding.first_us - finding.last_us, *_newest_first(finding)
 
 
+def _most_harmful_first(finding: Finding) -> tuple[int | str, ...]:
+    is_resolved, *rest = _longest_first(finding)
+    return is_resolved, HARMS.index(harm(finding)), *rest
+
+
 def _parse_states(text: str | None) -> set[str] | None:
     if not text:
         return None
@@ -161,7 +172,7 @@ def _parse_states(text: str | None) -> set[str] | None:
 
 def finding_document(finding: Finding, job: Job | None) -> FindingShape:
     """Return an anomaly's API representation."""
-    title, explanation = describe_detector(finding.detector)
+    title, explanation = describe_detector(finding.detector, finding.metric)
     return {
         "id": finding.id,
         "job_id": finding.job_id,
@@ -173,6 +184,8 @@ def finding_document(finding: Finding, job: Job | None) -> FindingShape:
         "title": title,
         "explanation": explanation,
         "type": anomaly_type(finding),
+        "metric": finding.metric,
+        "harm": harm(finding),
         "signal": cast("Signal", finding.signal),
         "state": finding.state.value,
         "first_at": rfc3339(finding.first_us),
@@ -373,6 +386,10 @@ async def job_anomalies(
         Query(description="Name of the detector. Defaults to `duration_outlier`."),
     ] = None,
     runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
+    metric: Annotated[
+        str,
+        Query(description="Score this metric, `cpu_ms` or `peak_memory_bytes`, not the duration."),
+    ] = "",
 ) -> Reply[Anomalies]:
     """Score a job's latest runs with one anomaly detector.
 
@@ -380,11 +397,12 @@ async def job_anomalies(
     version changes.
     """
     return fetched(
-        request, await run_in_threadpool(_anomalies, services_of(request), ref, detector, runs)
+        request,
+        await run_in_threadpool(_anomalies, services_of(request), ref, detector, runs, metric),
     )
 
 
-def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Anomalies:
+def _anomalies(services: Services, ref: str, name: str | None, most: int, metric: str) -> Anomalies:
     queries, job = services.queries, lookup_job(services.view, ref)
     imported = None if job else queries.imported_job(qualified_ref(ref))
     if imported is None:
@@ -392,18 +410,23 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     subject = job or imported
     assert subject is not None  # find_job raises if the job is unknown
     job_id, zone = subject.id, job.spec.timezone if job else "UTC"
-    table = queries.job_runs(job_id, max(most, runs_needed()), scheduled_only=False)
-    past = Runs.of_table(table, zone)
-    if job:
-        past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
     name = current_name(name or "duration_outlier")
     try:
         chosen = detectors.get(name)
     except UnknownName as error:
         raise invalid("detector", str(error), "omit it to use duration_outlier") from None
-    if name in SUSTAINED_DETECTORS:
-        table = queries.job_hours(job_id, max(most, lookback_runs(name)), scheduled_only=False)
-        past = Runs.of_table(table, zone)
+    names = [known for known in detectors.names() if known in METRIC_DETECTORS or not metric]
+    if name not in names:
+        raise invalid("detector", f"{name} does not examine metrics", "use " + " or ".join(names))
+    by_hour = name in SUSTAINED_DETECTORS
+    count = max(most, lookback_runs(name) if by_hour else runs_needed())
+    if metric:
+        table = queries.job_metrics(job_id, count, by_hour=by_hour, metric=metric)
+    else:
+        table = queries.job_runs(job_id, count, by_hour=by_hour, scheduled_only=False)
+    past = replace(Runs.of_table(table, zone), metric=metric)
+    if job and not by_hour:
+        past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
     # Of a job's scheduled and event runs, show the series that was unusual most recently.
     scored = [(series, judge_runs(name, series)) for series in examined_series(name, past)]
     past, judged = max(scored, key=lambda pair: pair[0].at_us[pair[1].flagged].max(initial=0))
@@ -414,6 +437,7 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     return {
         "job_id": job_id,
         "detector": name,
+        "metric": metric,
         "unit": judged.unit,
         "least": chosen.least,
         "enough": run_count >= chosen.least and bool(np.isfinite(judged.high).any()),
@@ -421,19 +445,20 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
         "detectors": [
             {
                 "name": detector_name,
-                "title": detectors.get(detector_name).title,
-                "explanation": detectors.get(detector_name).explanation,
+                "title": describe_detector(detector_name, metric)[0],
+                "explanation": describe_detector(detector_name, metric)[1],
                 "signal": detectors.get(detector_name).signal.value,
                 "watching": True,
             }
-            for detector_name in detectors.names()
+            for detector_name in names
         ],
         "back_tests": [],
         "runs": [
             {
                 "execution_id": str(past.ids[index]),
                 "scheduled_time": rfc3339(int(past.at_us[index])),
-                "duration_ms": _finite_or_none(past.duration_ms[index]),
+                "duration_ms": None if metric else _finite_or_none(past.duration_ms[index]),
+                "measured": _finite_or_none(past.duration_ms[index]),
                 "value": _finite_or_none(judged.value[index]),
                 "expected": _finite_or_none(judged.expected[index]),
                 "low": _finite_or_none(judged.low[index]),

@@ -55,12 +55,21 @@ def list_findings(
         typer.Option(help="Only anomalies with this feedback. They are all resolved."),
     ] = None,
     namespace: InNamespace = None,
+    sort: Annotated[
+        Literal["newest", "longest", "harm"] | None,
+        typer.Option(help="List the newest, the longest-lasting or the most harmful first."),
+    ] = None,
 ) -> None:
-    """List anomalies, newest first."""
+    """List anomalies, by default the newest first."""
     if feedback and state == DEFAULT_STATES:
         state = "resolved"
     pages = listing.client.findings.list(
-        state=state, job_id=job, feedback=feedback, namespace=namespace, limit=listing.page_size
+        state=state,
+        job_id=job,
+        feedback=feedback,
+        namespace=namespace,
+        sort=sort,
+        limit=listing.page_size,
     )
     listing.show(pages, "findings", COLUMNS)
     with contextlib.suppress(ApiError):  # a node of an earlier release has no such route

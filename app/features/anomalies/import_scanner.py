@@ -6,7 +6,7 @@ import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -14,7 +14,7 @@ from analytics.anomaly_detection import runs_needed
 from analytics.findings import RUNS_TO_RESOLVE
 from analytics.imported_history import for_cluster_job, for_imported_job, is_recorded, replay
 from analytics.models.detector import SUSTAINED_DETECTORS, lookback_runs
-from analytics.models.runs import Runs
+from analytics.models.runs import Runs, metric_pairs, metric_series
 from app.features.anomalies.progress import JobProgress, load_progress, save_progress
 from app.features.anomalies.queries import RunReader
 from app.features.anomalies.run_cache import runs_by_job
@@ -34,6 +34,17 @@ RUNS_PER_READ: Final = 50_000
 ALL_ROWS: Final = 2**31 - 1
 
 _LOG: Final = logging.getLogger(__name__)
+
+
+class _Portion(NamedTuple):
+    """A job's next runs and their hourly values, the same of its metrics, and if no runs follow."""
+
+    job: JobId
+    runs: Runs
+    hours: Runs
+    metrics: Sequence[Runs]
+    metric_hours: Sequence[Runs]
+    is_last: bool
 
 
 class ImportScanner:
@@ -84,13 +95,14 @@ class ImportScanner:
             for job, progress in self._progress.jobs.items()
             if not progress.is_done and abs(now_us - progress.queued_us) >= SETTLE_US
         ]
-        for job, utc_runs, utc_hours, is_last in self._read(ready, run_counts):
-            self._is_saved = False
+        for read in self._read(ready, run_counts):
+            job, self._is_saved = read.job, False
             zone, recorded = directory.zones.get(job, "UTC"), known.get(job, ())
-            runs, hours = replace(utc_runs, timezone=zone), replace(utc_hours, timezone=zone)
+            runs, hours = replace(read.runs, timezone=zone), replace(read.hours, timezone=zone)
             runs = replace(runs, sensitivity=directory.sensitivities.get(job, Sensitivity.NORMAL))
+            portion = read._replace(runs=runs, hours=hours)
             try:
-                for finding in self._examine(job, runs, hours, recorded, is_last, deadline_us):
+                for finding in self._examine(portion, recorded, deadline_us):
                     report = self._for_job(finding, int(runs.at_us[-1]), now_us)
                     if report is not None and not is_recorded(report, recorded):
                         yield report
@@ -101,15 +113,10 @@ class ImportScanner:
                 return
 
     def _examine(
-        self,
-        job: JobId,
-        runs: Runs,
-        hours: Runs,
-        recorded: Sequence[Finding],
-        is_last: bool,
-        deadline_us: int,
+        self, portion: _Portion, recorded: Sequence[Finding], deadline_us: int
     ) -> Iterator[Finding]:
         """Yield the anomalies that end in these runs, and after the last run the open ones."""
+        job, runs, hours, metrics, metric_hours, is_last = portion
         progress = self._progress.jobs[job]
         # A few of the job's later runs show whether an anomaly ended with the imported ones.
         end = int(np.searchsorted(runs.at_us, progress.last_us, side="right")) + RUNS_TO_RESOLVE
@@ -117,6 +124,7 @@ class ImportScanner:
             job,
             runs.only(slice(end)),
             hours,
+            metrics=metric_pairs(metrics, metric_hours, runs),
             after_us=progress.after_us,
             tracked=progress.tracked,
             recorded=recorded,
@@ -136,10 +144,8 @@ class ImportScanner:
             return for_cluster_job(finding, last_run_us, now_us)
         return for_imported_job(finding, progress.imported, progress.last_us)
 
-    def _read(
-        self, jobs: Sequence[JobId], run_counts: Mapping[JobId, int]
-    ) -> Iterator[tuple[JobId, Runs, Runs, bool]]:
-        """Yield jobs with their next runs, their hourly values, and whether no more runs follow.
+    def _read(self, jobs: Sequence[JobId], run_counts: Mapping[JobId, int]) -> Iterator[_Portion]:
+        """Yield the next runs of jobs.
 
         Short histories come first and are read together. Long ones are read in pages.
         """
@@ -159,22 +165,24 @@ class ImportScanner:
         if batch:
             yield from self._read_whole(batch)
 
-    def _read_whole(self, jobs: Sequence[JobId]) -> Iterator[tuple[JobId, Runs, Runs, bool]]:
+    def _read_whole(self, jobs: Sequence[JobId]) -> Iterator[_Portion]:
         with RunReader(self._export_dir) as reader:
-            runs = runs_by_job(reader.runs(jobs, ALL_ROWS, scheduled_only=False), jobs)
-            hours = runs_by_job(reader.job_hours(jobs, ALL_ROWS, scheduled_only=False), jobs)
-        return ((job, runs[job], hours[job], True) for job in jobs)
+            runs, metrics = _read_series(reader, jobs, by_hour=False)
+            hours, means = _read_series(reader, jobs, by_hour=True)
+        return (
+            _Portion(job, runs[job], hours[job], metrics[job], means[job], True) for job in jobs
+        )
 
-    def _read_page(self, job: JobId) -> tuple[JobId, Runs, Runs, bool]:
+    def _read_page(self, job: JobId) -> _Portion:
         after_us = self._progress.jobs[job].after_us
         hours_us = max(map(lookback_runs, SUSTAINED_DETECTORS)) * HOUR_US
         with RunReader(self._export_dir) as reader:
             since_us, until_us, count = reader.page(job, after_us, runs_needed(), RUNS_PER_READ)
             reader.limit_to_times(since_us, until_us)
-            runs = runs_by_job(reader.runs([job], ALL_ROWS, scheduled_only=False), [job])
+            runs, metrics = _read_series(reader, [job], by_hour=False)
             reader.limit_to_times(min(since_us, after_us - hours_us), until_us)
-            hours = runs_by_job(reader.job_hours([job], ALL_ROWS, scheduled_only=False), [job])
-        return job, runs[job], hours[job], count < RUNS_PER_READ
+            hours, means = _read_series(reader, [job], by_hour=True)
+        return _Portion(job, runs[job], hours[job], metrics[job], means[job], count < RUNS_PER_READ)
 
     def _queue_new_imports(self, now_us: Instant) -> None:
         index, jobs = export_progress(self._export_dir)[0], self._progress.jobs
@@ -203,3 +211,14 @@ class ImportScanner:
         self.groups = {
             job: f"{name.namespace}/{jobs[job].label}" for job, name in self.imported_jobs.items()
         }
+
+
+def _read_series(
+    reader: RunReader, jobs: Sequence[JobId], *, by_hour: bool
+) -> tuple[dict[JobId, Runs], dict[JobId, list[Runs]]]:
+    """Return all runs of some jobs within the reader's limit, and their metrics."""
+    table = reader.runs(jobs, ALL_ROWS, scheduled_only=False, by_hour=by_hour)
+    metrics: dict[JobId, list[Runs]] = {job: [] for job in jobs}
+    if with_metrics := [*reader.jobs_with_metrics() & metrics.keys()]:
+        metrics |= metric_series(reader.metrics(with_metrics, ALL_ROWS, by_hour=by_hour))
+    return runs_by_job(table, jobs), metrics

@@ -12,6 +12,7 @@ import duckdb
 from app.node.worker_tasks import DETECTOR_RUNS_MIN
 from engine.core.clock import HOUR_US
 from engine.core.ids import Instant, JobId
+from engine.history.export.manifest import live_paths
 from engine.history.export.reader import Rows, SegmentReader
 from engine.history.storage.sqlfiles import expand
 
@@ -29,6 +30,10 @@ FROM (
     WHERE id NOT IN (SELECT execution_id FROM injections)
 )
 GROUP BY job_id
+"""
+_JOBS_WITH_METRICS: Final = """
+SELECT job_id FROM executions WHERE cpu_ms IS NOT NULL OR peak_memory_bytes IS NOT NULL
+UNION SELECT job_id FROM run_metrics
 """
 _HAS_ENOUGH_RUNS: Final = """
 SELECT bool_or(runs >= $frequent_least OR (runs >= $least AND span_us >= $span))
@@ -142,6 +147,15 @@ class RunReader(SegmentReader):
         """Count the runs that detectors examine. Those due since `since_us` are recent."""
         return [RunCounts(*row) for row in self._fetch(_RUN_COUNTS, since=since_us)]
 
+    def jobs_with_metrics(self) -> set[JobId]:
+        """Return the jobs whose runs have CPU time or a metric."""
+
+        def fetch_jobs(db: duckdb.DuckDBPyConnection) -> Rows:
+            self._create_view(db, "run_metrics")
+            return db.execute(_JOBS_WITH_METRICS).fetchall()
+
+        return {job for (job,) in self._query(fetch_jobs)}
+
     def jobs_in_experiments(self) -> set[JobId]:
         """Return the jobs that a chaos experiment has affected."""
         return {job for (job,) in self._fetch("SELECT DISTINCT job_id FROM injections")}
@@ -159,6 +173,13 @@ class RunReader(SegmentReader):
 
     def _fetch(self, query: str, **parameters: int | str) -> Rows:
         return self._query(lambda db: db.execute(expand(query), parameters).fetchall())
+
+    def _create_view(self, db: duckdb.DuckDBPyConnection, table: str) -> None:
+        paths = [str(path) for path in live_paths(self._export_dir, table)]
+        if table == "run_metrics" and paths:  # created for each query, so it has the latest limit
+            db.read_parquet(paths).filter(self._condition).create_view(table)
+        else:
+            super()._create_view(db, table)
 
     @contextlib.contextmanager
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:

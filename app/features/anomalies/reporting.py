@@ -44,7 +44,7 @@ def select_reported(detected: Sequence[Finding], view: View) -> list[Finding]:
     for finding in detected:
         job, of_job = view.job(finding.job_id), stored[finding.job_id]
         reported = apply_feedback(finding, of_job, ZoneInfo(job.spec.timezone if job else "UTC"))
-        if reported is None:
+        if reported is None or (finding.metric and not view.rules().records_attempt_reports):
             continue
         if job is not None and is_step(job.id):
             # The state machine knows only the workflow, so it needs the name of the step's job.

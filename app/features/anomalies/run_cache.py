@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from itertools import groupby
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -13,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from analytics.models.runs import Runs
+from analytics.models.runs import Runs, metric_series, row_ranges
 from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.queries import RunReader
 from engine.core.ids import Instant, JobId
@@ -39,9 +38,14 @@ _NUMBERS: Final = {
 
 @dataclass(slots=True)
 class JobHistory:
-    """A job's latest runs, oldest first."""
+    """A job's latest runs, oldest first, and the same for each of its metrics."""
 
     records: RunRecords
+    metrics: dict[str, JobHistory] = field(default_factory=dict)
+
+    def size(self) -> int:
+        """Return the number of runs and values of metrics."""
+        return len(self.records) + sum(history.size() for history in self.metrics.values())
 
     def extend(self, new: RunRecords, most: int) -> None:
         """Add runs, and keep the latest `most` scheduled ones and as many others."""
@@ -57,7 +61,7 @@ class JobHistory:
             kept = [np.flatnonzero(mask)[-most:] for mask in (is_scheduled, ~is_scheduled)]
             self.records = self.records[np.sort(np.concatenate(kept))]
 
-    def runs(self, timezone: str) -> Runs:
+    def runs(self, timezone: str, metric: str = "") -> Runs:
         """Return the runs in the form that detectors take."""
         records = self.records
         return Runs(
@@ -69,6 +73,7 @@ class JobHistory:
             attempts=records["attempts"].astype(np.int64),
             version=records["version"].astype(np.int64),
             timezone=timezone,
+            metric=metric,
             follows_experiment=records["follows_experiment"].copy(),
             is_scheduled=records["is_scheduled"].copy(),
         )
@@ -101,6 +106,7 @@ class RunCache:
         self._rows = 0
         self._jobs: dict[JobId, JobHistory] = {}  # the least recently used first
         self._in_experiments: set[JobId] = set()
+        self._with_metrics: set[JobId] = set()
 
     def update(self, now_us: Instant) -> list[JobId]:
         """Read the runs that were exported since the last update, and return their jobs."""
@@ -138,8 +144,9 @@ class RunCache:
             with RunReader(self._export_dir) as reader:
                 reader.limit_to(0, self._index)
                 table = reader.runs(missing, self._runs_per_job, scheduled_only=False)
-            for job, records in _by_job(table, missing):
-                histories[job] = JobHistory(records.copy())
+                for job, records in _by_job(table, missing):
+                    histories[job] = JobHistory(records.copy())
+                self._add_metrics(reader, missing, histories)
         # The gaps that an experiment leaves are only marked correctly when all runs are read.
         self._jobs |= {job: histories[job] for job in jobs if job not in self._in_experiments}
         self._evict()
@@ -152,6 +159,25 @@ class RunCache:
             table = reader.job_hours(jobs, most, scheduled_only=False)
         return runs_by_job(table, jobs)
 
+    def hourly_metrics(self, jobs: Sequence[JobId], most: int) -> dict[JobId, list[Runs]]:
+        """Read the mean of each metric of these jobs, for its latest `most` hours."""
+        if not (jobs := [job for job in jobs if job in self._with_metrics]):
+            return {}
+        with RunReader(self._export_dir) as reader:
+            reader.limit_to(0, self._index)
+            return metric_series(reader.metrics(jobs, most, by_hour=True))
+
+    def _add_metrics(
+        self, reader: RunReader, jobs: Sequence[JobId], histories: Mapping[JobId, JobHistory]
+    ) -> None:
+        if not (jobs := [job for job in jobs if job in self._with_metrics]):
+            return
+        table = reader.metrics(jobs, self._runs_per_job)
+        records = _records(table)
+        for (job, name), rows in row_ranges(table, "job_id", "metric").items():
+            history = histories[job].metrics.setdefault(name, JobHistory(records[:0].copy()))
+            history.extend(records[rows], self._runs_per_job)
+
     def _add(self, new: RunReader) -> None:
         self._rows += new.count()
         counts = new.run_counts(self._since_us)
@@ -163,6 +189,8 @@ class RunCache:
             self.failures += new.failures(self._since_us)[0]
             self.failures.sort(key=lambda failure: (failure.at_us, failure.job_id))
             del self.failures[:-FAILURES_MAX]
+        if counts:
+            self._with_metrics |= new.jobs_with_metrics()
         self._in_experiments = new.jobs_in_experiments()
         for job in self._in_experiments:
             self._jobs.pop(job, None)
@@ -170,6 +198,7 @@ class RunCache:
             table = new.runs(cached, self._runs_per_job, scheduled_only=False)
             for job, records in _by_job(table, cached):
                 self._jobs[job].extend(records, self._runs_per_job)
+            self._add_metrics(new, cached, self._jobs)
 
     def _expire_failures(self, reader: RunReader, since_us: Instant) -> None:
         """Subtract the runs that were due before a time from the failure statistics."""
@@ -184,35 +213,30 @@ class RunCache:
         self.failures = [failure for failure in self.failures if failure.at_us >= since_us]
 
     def _evict(self) -> None:
-        excess = sum(len(history.records) for history in self._jobs.values()) - CACHED_RUNS_MAX
+        excess = sum(history.size() for history in self._jobs.values()) - CACHED_RUNS_MAX
         for job in list(self._jobs):
             if excess <= 0:
                 break
-            excess -= len(self._jobs.pop(job).records)
+            excess -= self._jobs.pop(job).size()
 
 
 def runs_by_job(table: pa.Table, jobs: Sequence[JobId]) -> dict[JobId, Runs]:
     """Split the result of the `job_runs` or `job_hours` query by job."""
-    runs, ranges = Runs.of_table(table, "UTC"), _row_ranges(table)
-    return {job: runs.only(ranges.get(job, slice(0))) for job in jobs}
-
-
-def _row_ranges(table: pa.Table) -> dict[JobId, slice]:
-    """Return each job's rows in a table that is ordered by job."""
-    ranges, start = {}, 0
-    for job, rows in groupby(table.column("job_id").to_pylist()):
-        end = start + len(list(rows))
-        ranges[job], start = slice(start, end), end
-    return ranges
+    runs, ranges = Runs.of_table(table, "UTC"), row_ranges(table, "job_id")
+    return {job: runs.only(ranges.get((job,), slice(0))) for job in jobs}
 
 
 def _by_job(table: pa.Table, jobs: Sequence[JobId]) -> Iterator[tuple[JobId, RunRecords]]:
     """Split the result of the `job_runs` query into the runs of each job."""
+    records, ranges = _records(table), row_ranges(table, "job_id")
+    return ((job, records[ranges.get((job,), slice(0))]) for job in jobs)
+
+
+def _records(table: pa.Table) -> RunRecords:
     runs = Runs.of_table(table, "UTC")
     ids = runs.ids.astype(np.bytes_)
     records = np.empty(len(runs), [("id", ids.dtype), *_NUMBERS.items()])
     records["id"] = ids
     for name in _NUMBERS:
         records[name] = getattr(runs, name)
-    ranges = _row_ranges(table)
-    return ((job, records[ranges.get(job, slice(0))]) for job in jobs)
+    return records

@@ -6,10 +6,10 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from analytics.feedback import AnomalyType
+from analytics.feedback import AnomalyType, Harm
 from app.api.envelope import ApiModel, ResponseModel
 
-Signal = Literal["duration", "failures", "cadence", "mixed"]
+Signal = Literal["duration", "failures", "cadence", "mixed", "metric"]
 FeedbackName = Literal["false_positive", "expected"]
 Repeats = Literal["daily", "weekly", "monthly"]
 
@@ -28,8 +28,14 @@ class Finding(ResponseModel):
     title: str
     explanation: str
     type: NotRequired[Annotated[AnomalyType, Field(default="outlier")]]
-    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs, or
-    single outliers.
+    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs,
+    single outliers, or a metric.
+    """
+    metric: NotRequired[Annotated[str, Field(default="")]]
+    """The unusual metric, such as `rows`, `cpu_ms` or `peak_memory_bytes`. Otherwise empty."""
+    harm: NotRequired[Annotated[Harm, Field(default="medium")]]
+    """`high` for failures and a drop to zero, and `low` for one or two runs that only needed more
+    time or memory.
     """
     signal: Signal
     state: Literal["open", "acknowledged", "muted", "resolved"]
@@ -112,6 +118,8 @@ class AnomalyRun(ResponseModel):
     status: str
     duration_ms: float | None
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
 
 
 class HourFailures(ResponseModel):
@@ -155,6 +163,8 @@ class Anomalies(ResponseModel):
     timezone: NotRequired[Annotated[str, Field(default="")]]
     """The job's time zone. Empty for an imported job."""
     detector: str
+    metric: NotRequired[Annotated[str, Field(default="")]]
+    """The metric that was scored. Empty for the runs themselves."""
     unit: str
     least: int
     """Minimum number of runs that the detector needs."""

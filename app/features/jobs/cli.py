@@ -398,6 +398,8 @@ def statistics(
         {"of": "duration, ms", **data["duration_ms"]},
         {"of": "lateness, ms", **data["lateness_ms"]},
     ]
+    metrics = [_metric_row(metric) for metric in data.get("metrics", ())]
+    columns = ("metric", "count", "latest", "min", "p50", "p95", "max")
     week = [
         {"at": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}", **hour} for hour in data["week"]
     ]
@@ -409,10 +411,18 @@ def statistics(
             "",
             *rows(quantiles, ("of", "count", "mean", "deviation", "p50", "p95", "p99", "max")),
             "",
+            *([*rows(metrics, columns), ""] if metrics else ()),
             f"By hour of the week, {data['timezone']}:",
             *rows(week, WEEK_COLUMNS),
         ],
     )
+
+
+def _metric_row(metric: Mapping[str, Any]) -> dict[str, Any]:
+    values = {name: metric[name] for name in ("min", "p50", "p95", "max")}
+    values["latest"] = metric["latest"][0]["value"]
+    shown = {name: round(value) if abs(value) >= 1e5 else value for name, value in values.items()}
+    return {"metric": metric["name"], "count": metric["count"], **shown}
 
 
 @app.command()
@@ -426,17 +436,20 @@ def anomalies(
     runs: Annotated[
         int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
     ] = None,
+    metric: Annotated[
+        str | None, typer.Option(help="Check this metric, cpu_ms or peak_memory_bytes.")
+    ] = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Check a job's latest runs for anomalies, and list those outside the expected range."""
     with connected(context) as client:
-        data = client.jobs.anomalies(ref, detector=detector, runs=runs)
+        data = client.jobs.anomalies(ref, detector=detector, runs=runs, metric=metric)
     title = next(
         candidate["title"]
         for candidate in data["detectors"]
         if candidate["name"] == data["detector"]
     )
-    judged = f"Detector: {data['detector']} ({title.lower()}), in {data['unit']}."
+    judged = f"Detector: {data['detector']} ({title.lower()}), in {metric or data['unit']}."
     if not data["enough"]:
         available = len(data["runs"])
         lines = [judged, f"Not enough data: {available} of {data['least']} required runs."]

@@ -8,6 +8,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
+from analytics.charts.units import metric_unit
 from analytics.models.runs import Runs
 from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
@@ -17,7 +18,14 @@ from app.api.envelope import errors
 from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
-from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour
+from app.features.jobs.statistics_schemas import (
+    Drift,
+    JobMetrics,
+    JobStatistics,
+    MetricSummary,
+    Summary,
+    WeekHour,
+)
 from engine.core.clock import rfc3339
 from engine.history.queries.history import Queries
 from engine.history.readable import Ended
@@ -30,28 +38,64 @@ router = ApiRouter(
 )
 
 LATEST_RUNS: Final = 500
+Since = Annotated[str | None, Query(description="Only runs that ended since this time (RFC 3339).")]
+Until = Annotated[
+    str | None, Query(description="Only runs that ended before this time (RFC 3339).")
+]
 
 
 @router.get("/jobs/{ref:jobref}/statistics", responses=errors(400, 404))
 async def read_statistics(
-    request: Request,
-    ref: str,
-    since: Annotated[
-        str | None, Query(description="Only runs that ended since this time (RFC 3339).")
-    ] = None,
-    until: Annotated[
-        str | None, Query(description="Only runs that ended before this time (RFC 3339).")
-    ] = None,
+    request: Request, ref: str, since: Since = None, until: Until = None
 ) -> Reply[JobStatistics]:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     services = services_of(request)
-    ended = Ended(
-        instant(since, "since") if since else None, instant(until, "until") if until else None
-    )
+    ended = _period(since, until)
     job = find_job(services, ref)
     document = await run_in_threadpool(_statistics, services.queries, job, ended)
     document["notice"] = window_notice(services.history, ended.ended_since or 0)
     return fetched(request, document)
+
+
+@router.get("/jobs/{ref:jobref}/metrics", responses=errors(400, 404))
+async def list_job_metrics(
+    request: Request,
+    ref: str,
+    since: Since = None,
+    until: Until = None,
+    runs: Annotated[int, Query(ge=1, le=LATEST_RUNS, description="Values of each metric.")] = 50,
+) -> Reply[JobMetrics]:
+    """List a job's metrics, CPU time and peak memory, each with a summary and its latest values."""
+    services = services_of(request)
+    job, ended = find_job(services, ref), _period(since, until)
+    metrics = await run_in_threadpool(_metrics, services.queries, job, ended, runs)
+    return fetched(request, {"metrics": metrics})
+
+
+def _period(since: str | None, until: str | None) -> Ended:
+    return Ended(
+        instant(since, "since") if since else None, instant(until, "until") if until else None
+    )
+
+
+def _metrics(queries: Queries, job: Job, ended: Ended, most: int) -> list[MetricSummary]:
+    rows = queries.metric_statistics(job.id, most, ended)
+    return [
+        {
+            "name": name,
+            "unit": metric_unit(name),
+            "count": count,
+            "min": lowest,
+            "p50": p50,
+            "p95": p95,
+            "max": highest,
+            "latest": [
+                {"execution_id": run_id, "scheduled_time": rfc3339(at_us), "value": value}
+                for at_us, run_id, value in latest
+            ],
+        }
+        for name, count, lowest, (p50, p95), highest, latest in rows
+    ]
 
 
 def _statistics(queries: Queries, job: Job, ended: Ended) -> JobStatistics:
@@ -68,6 +112,7 @@ def _statistics(queries: Queries, job: Job, ended: Ended) -> JobStatistics:
         "failure_rate": stats.failed / stats.runs if stats.runs else None,
         "duration_ms": _summary(stats.duration, durations, [hour.duration for hour in week]),
         "lateness_ms": _summary(stats.lateness, latenesses, [hour.lateness for hour in week]),
+        "metrics": _metrics(queries, job, ended, 1),
         "week": [_hour(hour) for hour in week],
         "failure_rates": [
             {"scheduled_time": rfc3339(at_us), "failure_rate": rate} for at_us, rate in stats.rates

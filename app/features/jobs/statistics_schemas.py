@@ -63,6 +63,35 @@ class Drift(ResponseModel):
     significant: bool
 
 
+class MetricValue(ResponseModel):
+    """The value of a metric in one run."""
+
+    execution_id: str
+    scheduled_time: str
+    value: float
+
+
+class MetricSummary(ResponseModel):
+    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones."""
+
+    name: str
+    unit: str
+    """`ms`, `s` or `bytes` if the name ends with `_ms`, `_seconds` or `_bytes`, else `number`."""
+    count: int
+    min: float
+    p50: float
+    p95: float
+    max: float
+    latest: list[MetricValue]
+    """The latest values, newest first."""
+
+
+class JobMetrics(ResponseModel):
+    """The metrics of a job's runs, followed by their CPU time and peak memory."""
+
+    metrics: list[MetricSummary]
+
+
 class JobStatistics(ResponseModel):
     """Statistics of a job's runs. `drift` is null if there are too few runs."""
 
@@ -75,6 +104,8 @@ class JobStatistics(ResponseModel):
     failure_rate: float | None
     duration_ms: Summary
     lateness_ms: Summary
+    metrics: NotRequired[Annotated[list[MetricSummary], Field(default=[])]]
+    """The metrics, CPU time and peak memory, each with its latest value."""
     week: list[WeekHour]
     failure_rates: list[RatePoint]
     drift: Drift | None

@@ -10,6 +10,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
+from analytics.feedback import HARMS, harm
 from app.api.deps import Limit, confirm_read, services_of
 from app.api.envelope import errors
 from app.api.job_lookup import find_job_id
@@ -91,7 +92,8 @@ def _entries(services: Services, namespace: str | None) -> Iterator[_Entry]:
     for job in view.jobs():
         if job.needs_review:
             yield "review", job.id, job.id, f"Version {job.version} needs approval", job.updated_at
-    for finding in sorted(view.findings(), key=lambda finding: finding.first_us - finding.last_us):
+    longest = sorted(view.findings(), key=lambda finding: finding.first_us - finding.last_us)
+    for finding in sorted(longest, key=lambda finding: HARMS.index(harm(finding))):
         if finding.state is FindingState.OPEN:
             yield "anomaly", finding.id, finding.job_id, finding.evidence, finding.first_us
     for row in rank(services, namespace, wait=False).recommendations:

@@ -334,7 +334,7 @@ class Search:
         """Yield anomalies that match by title, or by job if the query asks for anomalies."""
         words = significant_words(self._query.name)
         for finding in self._scope.view.findings():
-            title, _ = finding_words(finding.detector)
+            title, _ = finding_words(finding.detector, finding.metric)
             job = self._scope.view.job(finding.job_id)
             name = job.name if job else finding.job_name
             value = score(words, title, name) / (WHOLE * len(words)) if words else 0.0

@@ -12,7 +12,7 @@ import duckdb
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.export.exporter import export_progress
 from engine.history.export.manifest import live_paths
-from engine.history.readable import read_job_runs
+from engine.history.readable import read_job_metrics, read_job_runs
 from engine.history.storage.memory_limits import QUERY_MB, memory_limit
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
@@ -33,7 +33,7 @@ class FailureRow(NamedTuple):
     job_id: JobId
     execution_id: ExecutionId
     at_us: Instant
-    error: str
+    cause: str
 
 
 Rows: TypeAlias = list[tuple[Any, ...]]
@@ -66,6 +66,15 @@ class SegmentReader:
         """Return the latest `most` hours in which each of the jobs ran, oldest first."""
         return self._query(lambda db: read_job_runs(db, job_ids, most, by_hour=True, **options))
 
+    def metrics(self, job_ids: Sequence[JobId], most: int, **options: Any) -> pa.Table:
+        """Return the latest `most` values of each metric, with `read_job_metrics`'s options."""
+
+        def fetch_metrics(db: duckdb.DuckDBPyConnection) -> pa.Table:
+            self._create_view(db, "run_metrics")
+            return read_job_metrics(db, job_ids, most, **options)
+
+        return self._query(fetch_metrics)
+
     def findings(self) -> list[Finding]:
         """Return every recorded anomaly, in the state that users or the detector last gave it."""
         paths = [str(path) for path in live_paths(self._export_dir, "findings")]
@@ -73,7 +82,9 @@ class SegmentReader:
             return []
 
         def fetch_findings(db: duckdb.DuckDBPyConnection) -> Rows:
-            db.read_parquet(paths, union_by_name=True).create_view("findings")
+            files = db.read_parquet(paths, union_by_name=True)
+            has_metric = "metric" in files.columns  # not until old files are exported again
+            files.select("*" if has_metric else "*, '' AS metric").create_view("findings")
             return db.execute(sql("findings_told")).fetchall()
 
         return [_finding(row) for row in self._query(fetch_findings)]
@@ -120,19 +131,21 @@ class SegmentReader:
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:
         with duckdb.connect(config={"threads": "1", "memory_limit": memory_limit(QUERY_MB)}) as db:
             for table in TABLES:
-                paths = [str(path) for path in live_paths(self._export_dir, table)]
-                if paths:
-                    db.read_parquet(paths, union_by_name=True).create_view(table)
-                else:
-                    db.execute(sql(f"no_{table}"))
+                self._create_view(db, table)
             yield db
+
+    def _create_view(self, db: duckdb.DuckDBPyConnection, table: str) -> None:
+        if paths := [str(path) for path in live_paths(self._export_dir, table)]:
+            db.read_parquet(paths, union_by_name=True).create_view(table)
+        else:
+            db.execute(sql(f"no_{table}"))
 
 
 def _finding(row: tuple[Any, ...]) -> Finding:
     *_, state, author, note = row
     names = (
         *("id", "job_id", "detector", "signal", "first_us", "last_us", "runs", "score"),
-        *("value", "low", "high", "unit", "execution_id", "evidence"),
+        *("value", "low", "high", "unit", "execution_id", "evidence", "metric"),
     )
     fields = dict(zip(names, row, strict=False))
     return Finding(**fields, state=FindingState(state), by=author, note=note)

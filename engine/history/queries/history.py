@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import duckdb
 import orjson
 
+from engine.core import limits
 from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -20,7 +21,7 @@ from engine.history.queries.attempts import attempts, attempts_detail, injection
 from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
-from engine.history.readable import ANY_TIME, Ended, Readable, read_job_runs
+from engine.history.readable import ANY_TIME, Ended, Readable, read_job_metrics, read_job_runs
 from engine.history.retention.requests import read_deletions
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile
@@ -31,6 +32,7 @@ from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
 from engine.model.runs.outcome import FAILED_OUTPUT_SQL, outcome_of, reason_of
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
+from engine.model.runs.report import BUILT_IN_METRICS
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -239,6 +241,11 @@ class Queries:
         with self._history.cursor() as db:
             return dict(db.execute(sql("last_successes"), {"jobs": list(jobs)}).fetchall())
 
+    def last_metrics(self, jobs: Collection[JobId]) -> list[tuple[JobId, str, float]]:
+        """Return the metrics, CPU time and peak memory of each job's last successful run."""
+        with self._history.cursor() as db:
+            return db.execute(sql("last_metrics"), {"jobs": list(jobs)}).fetchall()
+
     def tallies(self, since_us: Instant) -> dict[JobId, tuple[int, int]]:
         """Return each job's number of finished and of failed scheduled runs since `since_us`."""
         with self._history.cursor() as db:
@@ -362,6 +369,19 @@ class Queries:
         """Return the latest `most` runs of each job, with the options of `read_job_runs`."""
         with self._history.cursor() as db:
             return read_job_runs(db, job_ids, most, ended=ended, **options)
+
+    def job_metrics(self, job_id: JobId, most: int, **options: Any) -> pa.Table:
+        """Return the latest `most` values of a job's metrics, with `read_job_metrics`'s options."""
+        with self._history.cursor() as db:
+            return read_job_metrics(db, [job_id], most, **options)
+
+    def metric_statistics(self, job_id: JobId, most: int, ended: Ended) -> list[tuple[Any, ...]]:
+        """Return the rows of `metric_statistics.sql`, with the latest `most` values of each."""
+        # A job that puts a date into its names would otherwise have any number of metrics.
+        metrics_max = limits.REPORTED_VALUES.maximum + len(BUILT_IN_METRICS)
+        values = {"job_id": job_id, "most": most, "metrics_max": metrics_max, **ended._asdict()}
+        with self._history.cursor() as db:
+            return db.execute(sql("metric_statistics"), values).fetchall()
 
     def job_quantiles(
         self, job_id: JobId, ended: Ended = ANY_TIME

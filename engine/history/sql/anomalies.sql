@@ -1,11 +1,16 @@
--- The latest record of each anomaly. `type` is the SQL form of `anomaly_type`.
+-- The latest record of each anomaly. `type` and `harm` are the SQL forms of `anomaly_type` and `harm`.
 SELECT
     *,
-    CASE WHEN detector IN ('lasting_change', 'level_shift')
+    CASE WHEN signal = 'metric' THEN 'metric'
+        WHEN detector IN ('lasting_change', 'level_shift')
             THEN if(value * value >= low * high, 'slowdown', 'speedup')
         WHEN signal = 'failures' THEN 'failures'
         WHEN signal = 'cadence' THEN 'irregular'
         ELSE 'outlier' END AS type,
+    CASE WHEN signal = 'failures' OR (signal = 'metric' AND value = 0) THEN 'high'
+        WHEN signal <> 'cadence' AND coalesce(metric, '') IN ('', 'cpu_ms', 'peak_memory_bytes')
+            AND detector NOT IN ('lasting_change', 'level_shift') AND runs <= 2 AND value > high THEN 'low'
+        ELSE 'medium' END AS harm,
     namespace || '/' || job_name AS job
 FROM findings
 QUALIFY row_number() OVER (PARTITION BY id ORDER BY raft_index DESC, raft_pos DESC) = 1

@@ -3,7 +3,7 @@
 -- others are separate series, and only the series of the example run, $run, counts.
 WITH period AS (
     SELECT
-        id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, is_failure,
+        id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, cause_line, is_failure,
         hour(make_timestamptz(at_us) AT TIME ZONE $zone::VARCHAR) AS hour,
         trigger = 'schedule' AS is_scheduled,
         CASE $kind
@@ -19,7 +19,7 @@ WITH period AS (
 )
 SELECT
     hour, count(*), count(*) FILTER (is_failure), count(*) FILTER (is_affected),
-    coalesce(max_by((at_us, id, status, duration_ms, error), at_us, $most) FILTER (is_affected), [])
+    coalesce(max_by((at_us, id, status, duration_ms, error, cause_line), at_us, $most) FILTER (is_affected), [])
 FROM period
 GROUP BY hour
 ORDER BY hour

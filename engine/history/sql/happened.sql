@@ -56,7 +56,7 @@ found AS (
         json_object(
             'id', id, 'job_id', job_id, 'job', job_name, 'namespace', namespace, 'state', state,
             'signal', signal, 'evidence', evidence, 'score', score, 'value', value, 'unit', unit,
-            'execution_id', execution_id, 'changed_by', changed_by, 'note', note
+            'execution_id', execution_id, 'changed_by', changed_by, 'note', note, 'metric', coalesce(metric, '')
         ),
         NULL
     FROM findings

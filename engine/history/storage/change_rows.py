@@ -65,6 +65,7 @@ def finding_row(head: tuple[int, Instant], position: int, event: FindingChanged)
         finding.evidence,
         finding.by,
         finding.note,
+        finding.metric or None,
     )
 
 

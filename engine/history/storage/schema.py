@@ -228,7 +228,7 @@ FINDINGS: Final = Table(
         Column("job_name", "VARCHAR", "Name of the job"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("detector", "VARCHAR", "Detector that found the anomaly"),
-        Column("signal", "VARCHAR", "Unusual signal: duration, failures, cadence or mixed"),
+        Column("signal", "VARCHAR", "Unusual signal: duration, failures, cadence, metric or mixed"),
         Column("state", "VARCHAR", "Anomaly state: open, acknowledged, muted or resolved"),
         Column("first_at", "TIMESTAMP", "Fire time of the first unusual run, UTC"),
         Column("last_at", "TIMESTAMP", "Fire time of the latest unusual run, UTC"),
@@ -246,6 +246,7 @@ FINDINGS: Final = Table(
         Column("evidence", "VARCHAR", "Text description of the anomaly"),
         Column("changed_by", "VARCHAR", "User who last changed the state; empty if none"),
         Column("note", "VARCHAR", "Note given with the last state change"),
+        Column("metric", "VARCHAR", "Name of the unusual metric; NULL for other signals"),
     ),
 )
 

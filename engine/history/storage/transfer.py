@@ -39,11 +39,14 @@ SCHEMA: Final = 12
 """The schema version that this build requests from peers: the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
 """The schema version of a first-release peer, which does not state its version."""
-_RELEASED_EXECUTIONS: Final = replace(EXECUTIONS, columns=EXECUTIONS.columns[:27])
-"""The runs as they were before schema 12."""
+_BEFORE_12: Final = {
+    EXECUTIONS: replace(EXECUTIONS, columns=EXECUTIONS.columns[:27]),
+    FINDINGS: replace(FINDINGS, columns=FINDINGS.columns[:22]),
+}
+"""The tables to which schema 12 added columns, as they were before."""
 RELEASED: Final = (
-    *(_RELEASED_EXECUTIONS, ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
-    *(FINDINGS, REPLAY_CHANGES),
+    *(_BEFORE_12[EXECUTIONS], ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
+    *(_BEFORE_12[FINDINGS], REPLAY_CHANGES),
 )
 """The history tables as they were in the first release."""
 _ADDED_IN: Final = {
@@ -114,7 +117,7 @@ def _tables_of(schema: int) -> tuple[Table, ...]:
     """Return the history tables that a peer with this schema version can store."""
     if schema <= RELEASED_SCHEMA:
         return RELEASED
-    tables = STORED if schema >= SCHEMA else (_RELEASED_EXECUTIONS, *STORED[1:])
+    tables = STORED if schema >= SCHEMA else [_BEFORE_12.get(table, table) for table in STORED]
     return tuple(table for table in tables if _ADDED_IN.get(table, 0) <= schema)
 
 

@@ -111,10 +111,14 @@ ANOMALIES: Final = Table(
         *_columns_of(FINDINGS, "id"),
         *_JOB,
         Column(
-            "type", "VARCHAR", "What is unusual: slowdown, speedup, failures, irregular or outlier"
+            "type",
+            "VARCHAR",
+            "What is unusual: slowdown, speedup, failures, irregular, outlier or metric",
         ),
         *_columns_of(FINDINGS, "state", "first_at", "last_at", "runs", "score", "value", "low"),
         *_columns_of(FINDINGS, "high", "unit", "execution_id", "evidence", "changed_by", "note"),
+        *_columns_of(FINDINGS, "metric"),
+        Column("harm", "VARCHAR", "How much the anomaly is likely to cost: high, medium or low"),
     ),
 )
 

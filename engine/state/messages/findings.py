@@ -19,6 +19,11 @@ class RecordFindings(Command, frozen=True, kw_only=True):
 
     findings: tuple[Finding, ...]
 
+    def required_level(self) -> tuple[int, str]:
+        """Return the required log format level, which is higher for the anomaly of a metric."""
+        has_metric = any(finding.metric for finding in self.findings)
+        return (6, "anomalies of metrics") if has_metric else (self.LEVEL, self.FEATURE)
+
 
 class ChangeFinding(Command, frozen=True, kw_only=True):
     """Change the state of an anomaly on a user's request, with an optional note."""

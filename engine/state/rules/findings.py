@@ -69,7 +69,9 @@ def _find_episode(
     overlapping = (
         candidate
         for candidate in candidates
-        if candidate.first_us <= reported.last_us and reported.first_us <= candidate.last_us
+        if candidate.metric == reported.metric
+        and candidate.first_us <= reported.last_us
+        and reported.first_us <= candidate.last_us
     )
     return same or next(overlapping, None)
 

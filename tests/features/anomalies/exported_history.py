@@ -38,6 +38,10 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "reason": "",
         "fires": 1,
         "node_id": "n1",
+        "cause": columns.get("error", ""),
+        "cause_line": columns.get("error", ""),
+        "cpu_ms": None,
+        "peak_memory_bytes": None,
     } | columns
 
 

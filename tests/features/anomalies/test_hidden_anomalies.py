@@ -28,7 +28,8 @@ def scan(folder, rows, nights):
 
 def nightly(job, unusual, **columns):
     return [
-        run_row(job, MONDAY_US + night * DAY_US, 600_000.0) | (columns if night in unusual else {})
+        run_row(job, MONDAY_US + night * DAY_US, 600_000.0)
+        | ({**columns, "cause": columns.get("error", "")} if night in unusual else {})
         for night in range(NIGHTS)
     ]
 

@@ -164,3 +164,21 @@ def test_a_reader_lists_the_files_again_after_a_merge(tmp_path: Path) -> None:
         [segment] = live_paths(tmp_path, "executions")
         segment.rename(segment.with_name("seg-1-2.parquet"))
         assert reader.run_counts(0) == [("job", 1, 1, 0)]
+
+
+def test_a_cached_job_gets_an_anomaly_when_its_metric_drops_to_zero(tmp_path: Path) -> None:
+    history, scanner = ExportedHistory(tmp_path), AnomalyScanner(tmp_path)
+
+    def report(numbers: range, rows: float) -> list[Finding]:
+        runs = [run_row("calm", MONDAY_US + number * GAP_US) for number in numbers]
+        history.export("executions", runs)
+        history.index -= 1  # a run and its metrics come from one log entry
+        metrics = (run | {"execution_id": run["id"], "name": "rows", "value": rows} for run in runs)
+        history.export("run_metrics", metrics)
+        return list(scanner.round(AnomalyRequest(runs[-1]["scheduled_time"], DIRECTORY)))
+
+    assert report(range(31), 1200.0) == []
+    [anomaly] = report(range(31, 32), 0.0)
+    assert anomaly.evidence == "rows: 0, usual is 685 to 3,602"
+    history.record([anomaly])
+    assert SegmentReader(tmp_path).findings() == [anomaly]

@@ -6,6 +6,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+import httpx
 import pytest
 from typer.testing import CliRunner
 
@@ -155,3 +156,38 @@ def test_a_failing_workflow_step_gets_an_anomaly(
         assert list_anomalies(node) == []
         path = f"/api/v1/findings/{anomaly['id']}"
         wait_for(lambda: node.request("GET", path)["state"] == "resolved", what="it is resolved")
+
+
+def test_a_load_that_writes_no_rows_is_reported_wherever_durations_are(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    days = range(40, 0, -1)
+    runs = [
+        imported_run("load", 24 * day, 60, fails=False) | {"metrics": {"rows": 1200 * (day > 2)}}
+        for day in days
+    ]
+    runs += [imported_run("slow", 24 * day, 13 if day == 1 else 6, fails=False) for day in days]
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        jobs = [job(name, node.url, enabled=False) for name in ("load", "slow")]
+        node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
+        node.request("POST", "/api/v1/history/import", json={"label": "old", "executions": runs})
+        wait_for(lambda: len(list_anomalies(node)) == 2, 120, "both anomalies")
+        empty, slow = node.request("GET", "/api/v1/findings?sort=harm")["findings"]
+        assert (empty["metric"], empty["harm"], slow["harm"]) == ("rows", "high", "low")
+        assert node.request("GET", f"/api/v1/findings/{empty['id']}/runs")["total"] == 2
+        chart = node.request("GET", "/api/v1/jobs/default/load/anomalies?metric=rows")
+        assert chart["verdict"]["latest"] == 2
+        [rows] = node.request("GET", "/api/v1/jobs/default/load/statistics")["metrics"]
+        assert (rows["name"], rows["p50"], rows["latest"][0]["value"]) == ("rows", 1200, 0)
+        assert 'job_name="load",metric="rows"} 0.0' in httpx.get(f"{node.url}/metrics").text
+
+        def reported() -> list[list[str]]:
+            sections = node.request("GET", "/api/v1/reports/weekly")["sections"]
+            tables = [table for section in sections[2:] for table in section["tables"]]
+            return [row[:3] for table in tables for row in table["rows"]]
+
+        wait_for(lambda: "A metric dropped to zero" in str(reported()), what="the export")
+        assert ["default/load", "rows", "Dropped to zero"] in reported()
+        assert "Unusual runs" not in str(reported())

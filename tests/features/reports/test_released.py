@@ -17,11 +17,11 @@ WEEKLY = "/api/v1/reports/weekly"
 async def test_new_sections_come_last_in_json_and_first_in_documents(client):
     sections = (await client.get(WEEKLY)).json()["data"]["sections"]
     titles = [section["title"] for section in sections]
-    assert titles == ["Day by day", "Jobs", "Needs action", "What changed"]
+    assert titles == ["Day by day", "Jobs", "Needs action", "What changed", "Metrics that changed"]
     page = (await client.get(f"{WEEKLY}?format=html")).text
     assert page.index(">Needs action<") < page.index(">What changed<") < page.index(">Day by day<")
     book = openpyxl.load_workbook(io.BytesIO((await client.get(f"{WEEKLY}?format=xlsx")).content))
-    assert book.sheetnames[:5] == ["summary", "needs_action", "changes", "days", "jobs"]
+    assert book.sheetnames[:6] == ["summary", "needs_action", "changes", "metrics", "days", "jobs"]
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ ALTER TABLE executions ADD COLUMN cause_line VARCHAR;
 ALTER TABLE executions ADD COLUMN cpu_ms DOUBLE;
 ALTER TABLE executions ADD COLUMN peak_memory_bytes BIGINT;
 ALTER TABLE executions ADD COLUMN warnings JSON;
+ALTER TABLE findings ADD COLUMN metric VARCHAR;
 
 CREATE TABLE attempt_reports (
     raft_index BIGINT,
@@ -33,5 +34,5 @@ CREATE TABLE run_metrics (
     value DOUBLE
 );
 
--- Exported runs lack the new columns, so they are exported again.
-INSERT INTO derived VALUES ('renew executions', 0);
+-- Exported runs and anomalies lack the new columns, so they are exported again.
+INSERT INTO derived VALUES ('renew executions', 0), ('renew findings', 0);

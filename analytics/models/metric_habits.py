@@ -1,0 +1,55 @@
+"""Recognizes the metrics for which a zero or a rise is normal. It looks only at earlier runs."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from analytics.models.runs import Runs
+from analytics.stats.hours import local_times
+from engine.core.clock import DAY_US, HOUR_US
+
+Mask = NDArray[np.bool_]
+
+WINDOW: Final = 100
+OFTEN: Final = 0.03
+"""A metric is often zero if it dropped to zero in this share of the earlier runs."""
+COUNTER_RISES_MIN: Final = 3
+
+
+def zero_habits(runs: Runs) -> tuple[Mask, Mask]:
+    """Return the runs at which a metric counts as often zero, and its zeros of every week.
+
+    A streak of zeros is judged by the runs before it, so an outage never becomes a habit.
+    """
+    is_zero, indexes = runs.duration_ms == 0, np.arange(len(runs))
+    if not is_zero.any():
+        return is_zero, is_zero
+    streak_start = np.minimum(indexes, np.maximum.accumulate(np.where(is_zero, 0, indexes + 1)))
+    local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
+    is_weekly = is_zero.copy()
+    for weeks in (1, 2):
+        then_us = local_us - weeks * 7 * DAY_US
+        then = np.searchsorted((local_us[1:] + local_us[:-1]) // 2, then_us)
+        is_weekly &= is_zero[then] & (then < streak_start)
+        is_weekly &= np.abs(local_us[then] - then_us) <= HOUR_US
+    is_drop = is_zero & ~is_weekly & (streak_start == indexes)
+    seen = np.minimum(indexes, WINDOW)
+    is_often = _count_before(is_drop) >= OFTEN * seen
+    is_often |= 2 * _count_before(is_zero) >= seen
+    return is_often[streak_start], is_weekly
+
+
+def is_counter(values: NDArray[np.float64]) -> Mask:
+    """Return the runs up to which a metric has grown several times and never fallen."""
+    steps = np.diff(values, prepend=values[:1])
+    has_fallen = (_count_before(steps < 0) > 0) | (steps < 0)
+    return np.asarray(~has_fallen & (_count_before(steps > 0) >= COUNTER_RISES_MIN))
+
+
+def _count_before(flags: Mask) -> NDArray[np.int64]:
+    """Return the number of true flags among the `WINDOW` before each one."""
+    sums, indexes = np.append(0, np.cumsum(flags)), np.arange(len(flags))
+    return np.asarray(sums[indexes] - sums[np.maximum(0, indexes - WINDOW)])
