@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Final, Literal
 import pandas as pd
 import streamlit as st
 
-from analytics.feedback import LEVEL_DETECTORS
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import percent
@@ -19,6 +18,7 @@ if TYPE_CHECKING:
 Repeats = Literal["daily", "weekly", "monthly"]
 CHOSEN: Final = "anomalies_finding"
 """The URL parameter that names the anomaly shown beside the list."""
+LEVEL_DETECTORS: Final = ("lasting_change", "level_shift")
 LABELS: Final = {"false_positive": "not an anomaly", "expected": "expected"}
 REPEATS: Final[dict[Repeats | None, str]] = {
     None: "this time only",
