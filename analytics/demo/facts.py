@@ -172,11 +172,20 @@ PERMANENT: Final = DemoJob(
 PERMANENT_SHARE: Final = 0.04
 """Fraction of runs in which every attempt fails."""
 
+LOAD: Final = DemoJob(name="orders-load", schedule="15 0 * * *", duration_s=190.0, fact="noise")
+LOAD_ROWS: Final = 120_000
+LOAD_SPREAD: Final = 0.04
+LOAD_EMPTY_NIGHTS: Final = 2
+"""The load succeeds on these last nights in its usual time, but writes no rows."""
+LOAD_FAILED_NIGHTS_AGO: Final = 5
+LOAD_LOGGED_NIGHTS: Final = 14
+
 COMMANDS: Final = (
     DemoJob(name="database-backup", schedule="10 3 * * *", duration_s=840.0, fact="noise"),
     DemoJob(name="warehouse-vacuum", schedule="30 4 * * *", duration_s=280.0, fact="noise"),
+    LOAD,
 )
-"""Jobs that are commands rather than HTTP requests. Their generated runs never fail."""
+"""Jobs that are commands rather than HTTP requests. None of them fails at random."""
 
 NEIGHBOUR: Final = DemoJob(
     name="search-reindex", schedule="50 21 * * 1,3,5", duration_s=280.0, fact="noise"
@@ -188,6 +197,6 @@ CONFLICT_FACTOR: Final = 3.0
 """How many times as long the job takes on the nights on which its neighbour is running."""
 
 COMPANY_JOBS: Final = (
-    *(*JOBS, FAILING_HOUR, SLOW_HOUR, TRANSIENT, PERMANENT, *COMMANDS),
-    *(NEIGHBOUR, CONFLICT),
+    *(*JOBS, FAILING_HOUR, SLOW_HOUR, TRANSIENT, PERMANENT, *COMMANDS[:2]),
+    *(NEIGHBOUR, CONFLICT, LOAD),
 )

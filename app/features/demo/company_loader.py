@@ -16,7 +16,7 @@ from app.features.calendars.closures import resolve
 from app.features.calendars.writes import CalendarWrites
 from app.features.demo.company import TEMPLATE_NAMESPACE, Company, read_company
 from app.features.demo.company_activity import BACKUP, CompanyActivity
-from app.features.demo.history import import_history
+from app.features.demo.history import import_history, with_load_reports
 from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
 from app.features.demo.schemas import DemoLoaded
 from app.features.templates.writes import TemplateWrites
@@ -86,7 +86,8 @@ class CompanyLoader:
             company_history, company.history_namespaces, job.created_at, days
         )
         last_backup = next(run for run in reversed(runs) if run.name == job.name)
-        runs.remove(last_backup)  # it is reported with a log instead, which an import cannot hold
+        runs.remove(last_backup)  # it is reported by a ping instead, so that it opens an incident
+        runs = await run_in_threadpool(with_load_reports, services, job, runs)
         activity = CompanyActivity(services, self._actor, self._key, self._base_url)
         await activity.start(last_backup)
         history = await import_history(services, job, runs, days, self._actor, self._key)

@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
+from analytics.demo import facts
+from analytics.demo.orders_load import LogLine, with_reports
 from app.features.demo.schemas import DemoHistory
-from app.features.imports.writes import ImportWrites
+from app.features.imports.writes import ImportWrites, candidate_ids
 from engine.core.ids import sub_request_id
+from engine.logs.frames import END, Mark, Stream, encode_frame
+from engine.logs.store import LogId
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -19,6 +23,29 @@ BATCH: Final = 4_000
 
 def import_label(job: Job) -> str:
     return f"demo-{job.id[-8:]}"
+
+
+def with_load_reports(services: Services, job: Job, runs: list[FinishedRun]) -> list[FinishedRun]:
+    """Give the load's runs their numbers, and store their logs. `job` labels the import."""
+    store, reported = services.context.dispatch.logs, []
+    for run, lines in with_reports([run for run in runs if run.name == facts.LOAD.name]):
+        reported.append(run)
+        log = LogId(candidate_ids(import_label(job), run)[0], 1)
+        if lines and not store.size(log):
+            store.append(log, _log_file(run, lines))
+    return [run for run in runs if run.name != facts.LOAD.name] + reported
+
+
+def _log_file(run: FinishedRun, lines: list[LogLine]) -> bytes:
+    """Return a finished log whose lines are spread evenly over a run."""
+    started_us = run.started_us or run.scheduled_us
+    step_us = (run.completed_us - started_us) // len(lines)
+    text, marks = b"", []
+    for number, line in enumerate(lines):
+        text += line.text.encode()
+        stream = Stream.STDERR if line.is_error else Stream.STDOUT
+        marks.append(Mark(len(text), started_us + number * step_us, stream))
+    return encode_frame(text, marks) + END
 
 
 async def import_history(

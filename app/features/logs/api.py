@@ -225,8 +225,8 @@ async def read_new_lines(
         )
         compared = []
         for success in successes:
-            if success["attempts"] and success["job_version"]:  # not marked as done, or imported
-                detail = await find_execution(services, success["id"])
+            detail = await find_execution(services, success["id"])
+            if detail["attempts_detail"]:  # it was neither marked as done nor imported
                 async with open_log(services, detail, None) as usual:
                     comparison.is_partial |= bool(usual.status["notice"])
                     await run_in_threadpool(comparison.learn, usual.reader)

@@ -1525,8 +1525,9 @@ class Findings(Asking):
         state: str | None = None,
         job_id: str | None = None,
         limit: int | None = None,
-        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier"] | None = None,
-        sort: Literal["newest", "longest"] | None = None,
+        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+        | None = None,
+        sort: Literal["newest", "longest", "harm"] | None = None,
         namespace: str | None = None,
         feedback: Literal["false_positive", "expected"] | None = None,
     ) -> Pages[types.Finding, types.Findings]:
@@ -1538,7 +1539,8 @@ class Findings(Asking):
             job_id: Only anomalies of this job, given by ID or namespace/name.
             limit: Maximum number of rows to return.
             type: Only anomalies of this type.
-            sort: `longest` lists long-lasting anomalies first, and resolved ones last.
+            sort: `longest` lists long-lasting anomalies first, and `harm` the most harmful. Both
+                list resolved ones last.
             namespace: Only anomalies of jobs in this namespace.
             feedback: Only anomalies with this feedback.
         """
@@ -2054,7 +2056,12 @@ class Jobs(Asking):
         return result
 
     def anomalies(
-        self, ref: str, *, detector: str | None = None, runs: int | None = None
+        self,
+        ref: str,
+        *,
+        detector: str | None = None,
+        runs: int | None = None,
+        metric: str | None = None,
     ) -> types.Anomalies:
         """Score a job's latest runs with one anomaly detector.
 
@@ -2063,9 +2070,12 @@ class Jobs(Asking):
 
         Args:
             detector: Name of the detector. Defaults to `duration_outlier`.
+            metric: Score this metric, `cpu_ms` or `peak_memory_bytes`, not the duration.
         """
         result: types.Anomalies = self._asks(
-            "GET", f"/api/v1/jobs/{job_ref(ref)}/anomalies", {"detector": detector, "runs": runs}
+            "GET",
+            f"/api/v1/jobs/{job_ref(ref)}/anomalies",
+            {"detector": detector, "runs": runs, "metric": metric},
         )
         return result
 
@@ -2179,6 +2189,29 @@ class Jobs(Asking):
             {"pattern": pattern, "since": since, "until": until},
             "matches",
         )
+
+    def list_metrics(
+        self,
+        ref: str,
+        *,
+        since: str | None = None,
+        until: str | None = None,
+        runs: int | None = None,
+    ) -> types.JobMetrics:
+        """List a job's metrics, CPU time and peak memory, each with a summary and its latest
+        values.
+
+        Args:
+            since: Only runs that ended since this time (RFC 3339).
+            until: Only runs that ended before this time (RFC 3339).
+            runs: Values of each metric.
+        """
+        result: types.JobMetrics = self._asks(
+            "GET",
+            f"/api/v1/jobs/{job_ref(ref)}/metrics",
+            {"since": since, "until": until, "runs": runs},
+        )
+        return result
 
     def next_fires(
         self, ref: str, *, count: int | None = None, past: int | None = None

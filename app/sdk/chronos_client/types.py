@@ -68,6 +68,8 @@ class Anomalies(TypedDict):
     timezone: NotRequired[str]
     """The job's time zone. Empty for an imported job."""
     detector: str
+    metric: NotRequired[str]
+    """The metric that was scored. Empty for the runs themselves."""
     unit: str
     least: int
     """Minimum number of runs that the detector needs."""
@@ -120,6 +122,8 @@ class AnomalyRun(TypedDict):
     status: str
     duration_ms: float | None
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
 
 
 class AnomalyRuns(TypedDict):
@@ -1403,6 +1407,7 @@ class CancelledExecution(TypedDict):
     warnings: NotRequired[list[str]]
     """The warnings of the last attempt. They do not change the run's status."""
     attempts_detail: NotRequired[list[AttemptDetail]]
+    metrics: NotRequired[dict[str, float]]
 
 
 class CapacityBacktest(TypedDict):
@@ -2013,7 +2018,7 @@ class Command(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of the command's output are stored, taken from its beginning and end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end."""
     grace_period: NotRequired[str]
     """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
     cancelled. At most 1h.
@@ -2323,7 +2328,7 @@ class Container(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of the command's output are stored, taken from its beginning and end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end."""
 
 
 class ContainerPatch(TypedDict):
@@ -2518,6 +2523,8 @@ class DeadLetter(TypedDict):
     target: str
     status: Literal["failed", "unknown"]
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     attempts: int
     trigger: str
@@ -2549,6 +2556,8 @@ class DeadTarget(TypedDict):
     first: str
     last: str
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
 
 
 class DecidedConflict(TypedDict):
@@ -3056,6 +3065,10 @@ class EditedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -3631,11 +3644,13 @@ class FailingJob(TypedDict):
     reason: str
     """The error of that run."""
     error_line: str
-    """The line of that run's output that most likely explains the error."""
+    """What that run's `cause_line` adds to its error, if anything."""
+    cause: NotRequired[str]
+    """The cause of that run, with what varies masked."""
 
 
 class FailureCause(TypedDict):
-    """Jobs that are failing with the same error, apart from times, sizes, IDs and their names."""
+    """Jobs that are failing with the same cause."""
 
     latest: FailingJob
     """The job that failed last."""
@@ -3650,9 +3665,11 @@ class FailureCause(TypedDict):
 
 
 class FailureGroup(TypedDict):
-    """The recent failures of a job that have the same error and status code."""
+    """The recent failures of a job that have the same cause and status code."""
 
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     count: int
     execution_id: str
@@ -3708,11 +3725,17 @@ class Finding(TypedDict):
     detector: str
     title: str
     explanation: str
-    type: NotRequired[Literal["slowdown", "speedup", "failures", "irregular", "outlier"]]
-    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs, or
-    single outliers.
+    type: NotRequired[Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]]
+    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs,
+    single outliers, or a metric.
     """
-    signal: Literal["duration", "failures", "cadence", "mixed"]
+    metric: NotRequired[str]
+    """The unusual metric, such as `rows`, `cpu_ms` or `peak_memory_bytes`. Otherwise empty."""
+    harm: NotRequired[Literal["high", "medium", "low"]]
+    """`high` for failures and a drop to zero, and `low` for one or two runs that only needed
+    more time or memory.
+    """
+    signal: Literal["duration", "failures", "cadence", "mixed", "metric"]
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
     last_at: str
@@ -3764,6 +3787,12 @@ class FinishedExecution(TypedDict):
     trigger: NotRequired[Literal["schedule", "manual", "replay", "event", "workflow"]]
     run_id: NotRequired[str]
     """Distinguishes runs of the same job at the same time."""
+    metrics: NotRequired[dict[str, float]]
+    """The numbers that the run reported, by name."""
+    cpu_ms: NotRequired[float | None]
+    """The run's CPU time, in milliseconds."""
+    peak_memory_bytes: NotRequired[int | None]
+    """The most memory that the run used."""
 
 
 class Fire(TypedDict):
@@ -4297,6 +4326,7 @@ class Incident(TypedDict):
         "experiment",
         "succeeded",
         "approval",
+        "warning",
     ]
     state: Literal["open", "acknowledged", "resolved"]
     title: str
@@ -4445,6 +4475,10 @@ class Job(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4574,6 +4608,10 @@ class JobDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4623,6 +4661,7 @@ class JobDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
+    metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -4652,6 +4691,12 @@ class JobForecast(TypedDict):
     load: Load
     duration_card: ModelCard | None
     runs: list[ForecastPoint]
+
+
+class JobMetrics(TypedDict):
+    """The metrics of a job's runs, followed by their CPU time and peak memory."""
+
+    metrics: list[MetricSummary]
 
 
 class JobOptions(TypedDict):
@@ -4704,6 +4749,10 @@ class JobOptions(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4791,6 +4840,8 @@ class JobStatistics(TypedDict):
     failure_rate: float | None
     duration_ms: Summary
     lateness_ms: Summary
+    metrics: NotRequired[list[MetricSummary]]
+    """The metrics, CPU time and peak memory, each with its latest value."""
     week: list[WeekHour]
     failure_rates: list[RatePoint]
     drift: Drift | None
@@ -5079,7 +5130,7 @@ class Kubernetes(TypedDict):
     manifest's setting, or else one hour.
     """
     output: NotRequired[int]
-    """How many characters of the pod's log are stored, taken from its beginning and end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end."""
 
 
 class KubernetesPatch(TypedDict):
@@ -5166,6 +5217,8 @@ class LatestFailure(TypedDict):
 
     execution_id: str
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     ended_at: str
 
@@ -5237,6 +5290,10 @@ class ListedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5472,6 +5529,29 @@ class MarkDoneRequest(TypedDict):
 
     note: str
     """Why the run is done. The audit log records it."""
+
+
+class MetricSummary(TypedDict):
+    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones."""
+
+    name: str
+    unit: str
+    """`ms`, `s` or `bytes` if the name ends with `_ms`, `_seconds` or `_bytes`, else `number`."""
+    count: int
+    min: float
+    p50: float
+    p95: float
+    max: float
+    latest: list[MetricValue]
+    """The latest values, newest first."""
+
+
+class MetricValue(TypedDict):
+    """The value of a metric in one run."""
+
+    execution_id: str
+    scheduled_time: str
+    value: float
 
 
 class Missed(TypedDict):
@@ -8444,13 +8524,15 @@ class Rule(TypedDict):
                 "experiment",
                 "succeeded",
                 "approval",
+                "warning",
             ]
         ]
     ]
     """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
-    runs, with their output) and `approval` (waiting approvals) are reported only if listed.
-    `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
-    `experiment` is for failures that a chaos experiment injected.
+    runs, with their output), `warning` (successful runs with warnings) and `approval`
+    (waiting approvals) are reported only if listed. `not_done` uses done_by, `long` uses
+    longer_than, and `budget` uses objective. `experiment` is for failures that a chaos
+    experiment injected.
     """
     jobs: NotRequired[list[str]]
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
@@ -8527,13 +8609,15 @@ class RuleRequest(TypedDict):
                 "experiment",
                 "succeeded",
                 "approval",
+                "warning",
             ]
         ]
     ]
     """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
-    runs, with their output) and `approval` (waiting approvals) are reported only if listed.
-    `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
-    `experiment` is for failures that a chaos experiment injected.
+    runs, with their output), `warning` (successful runs with warnings) and `approval`
+    (waiting approvals) are reported only if listed. `not_done` uses done_by, `long` uses
+    longer_than, and `budget` uses objective. `experiment` is for failures that a chaos
+    experiment injected.
     """
     jobs: NotRequired[list[str]]
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
@@ -8594,6 +8678,7 @@ class RuleRequestPatch(TypedDict):
                 "experiment",
                 "succeeded",
                 "approval",
+                "warning",
             ]
         ]
         | None
@@ -9265,7 +9350,7 @@ class Ssh(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of the command's output are stored, taken from its beginning and end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end."""
     grace_period: NotRequired[str]
     """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
     cancelled. At most 1h.
@@ -11116,6 +11201,10 @@ class Workflow(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -11171,6 +11260,10 @@ class Workflow(TypedDict):
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
     after `complete` edges, for at most this long.
+    """
+    outputs: NotRequired[dict[str, Any]]
+    """The outputs of a workflow run, by name. Strings may contain expressions over its steps.
+    Numbers become metrics.
     """
     source: str
 
@@ -11239,6 +11332,10 @@ class WorkflowDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -11268,6 +11365,10 @@ class WorkflowDocument(TypedDict):
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
     after `complete` edges, for at most this long.
+    """
+    outputs: NotRequired[dict[str, Any]]
+    """The outputs of a workflow run, by name. Strings may contain expressions over its steps.
+    Numbers become metrics.
     """
     source: NotRequired[str]
     """The workflow's source text including comments, as saved by the editor."""
@@ -11302,6 +11403,7 @@ class WorkflowDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
+    metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -11314,6 +11416,7 @@ class WorkflowDocumentPatch(TypedDict):
     nodes: NotRequired[dict[str, dict[str, Any] | None] | None]
     edges: NotRequired[list[Edge | str] | None]
     cleanup_timeout: NotRequired[str | None]
+    outputs: NotRequired[dict[str, Any] | None]
     source: NotRequired[str | None]
 
 
@@ -11350,6 +11453,8 @@ class WorkflowRun(TypedDict):
     started_at: str | None
     ended_at: str | None
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains a failure. It is that of the step that failed."""
     replay_of: str
     resumed_as: NotRequired[list[Resume]]
     """The runs that resumed this one, oldest first. Omitted in lists of runs."""
@@ -11384,6 +11489,10 @@ class WorkflowSteps(TypedDict):
     """If set, a run that is cancelled or times out first runs its compensations and the steps
     after `complete` edges, for at most this long.
     """
+    outputs: NotRequired[dict[str, Any]]
+    """The outputs of a workflow run, by name. Strings may contain expressions over its steps.
+    Numbers become metrics.
+    """
     source: NotRequired[str]
     """The workflow's source text with comments, as saved by an editor."""
 
@@ -11396,6 +11505,7 @@ class WorkflowStepsPatch(TypedDict):
     nodes: NotRequired[dict[str, dict[str, Any] | None] | None]
     edges: NotRequired[list[Edge] | None]
     cleanup_timeout: NotRequired[str | None]
+    outputs: NotRequired[dict[str, Any] | None]
     source: NotRequired[str | None]
 
 

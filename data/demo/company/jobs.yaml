@@ -158,6 +158,12 @@ description: Reclaims space in the warehouse. Disabled, because nodes run no com
 dispatch: {type: command, command: {run: echo "vacuumdb --analyze warehouse"}}
 enabled: false
 ---
+name: orders-load
+namespace: demo-data
+description: Loads yesterday's orders into the warehouse. Disabled, because nodes run no commands by default.
+dispatch: {type: command, command: {run: 'echo "rows=0" >> "$CHRONOS_OUTPUT"'}}
+enabled: false
+---
 name: nightly-sales
 namespace: demo-data
 description: Loads the day's sales into the warehouse. Unusual totals need approval to be published.

@@ -32,6 +32,7 @@ from engine.history.storage.run_rows import (
     context_part_rows,
     context_row,
     execution_row,
+    imported_attempt_rows,
     imported_report_rows,
     imported_rows,
     metric_rows,
@@ -244,6 +245,7 @@ def _project_rare(
         if event.reports:
             attempts, metrics = imported_report_rows(head, position + count, event)
             count += _add(rows, "attempt_reports", attempts) + _add(rows, "run_metrics", metrics)
+            count += _add(rows, "attempts", imported_attempt_rows(head, position + count, event))
         return count
     if isinstance(event, IncidentChanged):
         changes = incident_changes(event, head[1])

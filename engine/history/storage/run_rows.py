@@ -251,7 +251,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 source,
                 "",
                 "",
-                "",
+                "RUN" if report.log else "",
                 tags,
                 1,
                 *cause,
@@ -277,6 +277,21 @@ def imported_report_rows(
         for number, metric in enumerate(report.metrics.items(), first):
             metrics.append(make_row(head, number, (*owner, *metric)))
     return attempts, metrics
+
+
+def imported_attempt_rows(
+    head: tuple[int, Instant], position: int, event: ExecutionsImported
+) -> list[Row]:
+    """Return an attempt for each imported run that has a log, because a log belongs to one."""
+    reports, rows = event.reports or {}, list[Row]()
+    for run in event.runs:
+        if reports.get(run.id, NO_REPORT).log and run.started_us:
+            job, took_ms = event.jobs[run.job], (run.completed_us - run.started_us) / 1000
+            attempt = run.id, job.id, job.name, job.namespace, 1, run.status.value
+            times = run.started_us, run.completed_us, took_ms
+            values = *attempt, imported_by(event.label), *times, run.status_code, run.error
+            rows.append(make_row(head, position + len(rows), (*values, "", "[]")))
+    return rows
 
 
 def imported_by(label: str) -> str:
