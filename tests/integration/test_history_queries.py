@@ -140,6 +140,12 @@ def test_an_execution_has_the_public_shape_with_attempts_and_steps(filled: Queri
         "status_code": 500,
         "response": "späte Antwort",
         "error": "500 Internal Server Error",
+        "cause": "500 Internal Server Error",
+        "cause_line": "500 Internal Server Error",
+        "cpu_ms": None,
+        "peak_memory_bytes": None,
+        "warnings": [],
+        "metrics": {},
         "duration": 100_500_000,
         "lateness_ms": 20.0,
         "node_id": "node-1",
@@ -167,6 +173,10 @@ def test_an_execution_has_the_public_shape_with_attempts_and_steps(filled: Queri
                 "status_code": 500,
                 "error": "500 Internal Server Error",
                 "response": "späte Antwort",
+                "log_bytes": 0,
+                "log_missing_bytes": 0,
+                "cause_line_number": None,
+                "outputs": {},
                 "steps": [
                     {
                         "kind": "prepare",

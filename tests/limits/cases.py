@@ -554,7 +554,13 @@ LATER_ERRORS = {
 }
 """Cases whose largest input passes the limit, and is then refused for what it contains."""
 
+OUTPUT_FILE_TEST = (
+    "engine/dispatch/commands/test_output_file.py",
+    "test_values_beyond_the_limits_become_warnings",
+)
 OTHER_TESTS = {
+    "OUTPUT_FILE": OUTPUT_FILE_TEST,
+    "REPORTED_VALUES": OUTPUT_FILE_TEST,
     "CSV_COLUMNS": ("limits/test_without_node.py", "test_the_columns_of_a_csv_file"),
     "BACKFILL_RANGES": ("features/backfills/test_api.py", "test_the_separate_ranges_are_limited"),
     "CALENDAR_CLOSURES": (

@@ -8,7 +8,9 @@ FEATURE = Feature(
         Routes("apply_api:router", under=("/api/v1/jobs/apply",)),
         Routes("groups_api:router", under=("/api/v1/groups",)),
         Routes("versions_api:router", under=("/api/v1/jobs/*/versions", "/api/v1/jobs/*/rollback")),
-        Routes("statistics_api:router", under=("/api/v1/jobs/*/statistics",)),
+        Routes(
+            "statistics_api:router", under=("/api/v1/jobs/*/statistics", "/api/v1/jobs/*/metrics")
+        ),
         Routes("api:router"),
         Routes("edit_api:router"),
         Routes("schedules_api:router", under=("/api/v1/schedules",)),

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("advice", "executions"),
+    requires=("advice",),
     routes=(
         Routes("api:router", under=("/api/v1/overview",)),
         Routes("notices_api:router", under=("/api/v1/notices",)),

@@ -18,7 +18,7 @@ from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.features.triggers.test_api import post_ok, send, start_due_batches
 from tests.features.workers.test_api import W1, claim
 from tests.features.workflows.test_api import FakeLeader
-from tests.kit.commands import ALL, run
+from tests.kit.commands import ALL, WatchedLog, run
 from tests.kit.door import Door, open_door
 from tests.kit.sent_values import SECRET, resolve
 
@@ -132,7 +132,7 @@ async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
         response = await client.get(f"/api/v1/executions/{execution_id}")
         assert "upgrade the worker w1" in response.json()["data"]["error"]
     else:
-        ran = await run(msgspec.convert(orders[0], Order), ALL, lambda _: None)
+        ran = await run(msgspec.convert(orders[0], Order), ALL, WatchedLog())
         assert ran.output == f"8 {REFERENCE} {REFERENCE}"
 
 

@@ -125,6 +125,7 @@ def test_every_untyped_field_of_a_kind_or_protocol_is_known_to_the_rule() -> Non
     models = [*(kind.spec for kind in KINDS.values()), *PROTOCOLS.values()]
     untyped = {name for model in models for name in untyped_fields(model.model_json_schema())}
     validated_later = {"config", "definition", "document", "documents", "retry_policy"}
+    validated_later |= {"metrics", "outputs"}
     kubernetes_manifest = {"JsonValue"}
     assert untyped - FREE_FORM_FIELDS == validated_later | kubernetes_manifest
 

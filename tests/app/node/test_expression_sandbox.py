@@ -34,8 +34,8 @@ def test_the_helper_starts_on_first_use_and_is_replaced_if_it_dies(sandbox):
     helper.kill()
     with pytest.raises(MissingValue):
         evaluate("item.m > 1", {"item": {"n": 1}})
-    with pytest.raises(OverBudget, match="15 MiB for a computed value"):
-        evaluate("item + item", {"item": "a" * 8_000_000})
+    with pytest.raises(OverBudget, match="16,383 KiB for a computed value"):
+        evaluate("item + item", {"item": "a" * 8_400_000})
 
 
 def test_an_expression_that_exceeds_its_time_fails(sandbox):

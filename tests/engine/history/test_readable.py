@@ -21,8 +21,11 @@ QUERIES = {
     for file in files("engine.history").joinpath("sql").iterdir()
     if file.name.endswith(".sql")
 }
-NOT_QUERIES = {"take_back_skips", "no_executions", "no_injections", "steps", "anomalies", "work"}
-"""An update by the history's writer, four views of the exported files, and a fragment."""
+NOT_QUERIES = {
+    *("take_back_skips", "no_executions", "no_injections", "no_run_metrics", "steps", "anomalies"),
+    "work",
+}
+"""An update by the history's writer, five views of the exported files, and a fragment."""
 TEMPORARY_TABLES = ("profile_clocks",)
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",

@@ -13,7 +13,7 @@ from typing import Any
 from app.features.jobs.finished_jobs import POLL_INTERVAL_S, FinishedJobCleaner
 from engine.core.ids import Instant
 from engine.core.supervisor import Work
-from engine.dispatch.commands import OnOutput, Order, Ran
+from engine.dispatch.commands import Order, Ran
 from engine.dispatch.dispatcher import Request
 from engine.state.messages import Accepted, Committed
 from tests.simulation.mixes.checks import LogObserver
@@ -70,7 +70,7 @@ class RepairNode(MixNode):
 class RepairWorker(SimWorker):
     """A worker whose commands call the target."""
 
-    async def _run(self, order: Order, _on_output: OnOutput, _lease: object) -> Ran:
+    async def _run(self, order: Order, _log: object, _lease: object) -> Ran:
         url = order.options["env"]["URL"]
         response = self._world.receive(order.execution_id, order.scheduled_us, url)
         await asyncio.sleep(response.seconds)
