@@ -91,7 +91,9 @@ def metric_values(metric: Json, zone: str) -> Figure:
         ],
         size=5,
     )
-    figure = time_figure([markers | {"showlegend": False}], clock, unit, height=170)
+    figure = time_figure(
+        [markers | {"showlegend": False, "cliponaxis": False}], clock, unit, height=170
+    )
     figure["layout"]["yaxis"]["rangemode"] = "tozero"
     return figure
 

@@ -16,6 +16,11 @@ Mask = NDArray[np.bool_]
 WINDOW: Final = 100
 OFTEN: Final = 0.03
 """A metric is often zero if it dropped to zero in this share of the earlier runs."""
+FIRST_RUNS: Final = 10
+"""After this many runs, a single drop is not often."""
+LONG_STREAK_RUNS: Final = 7
+LONG_STREAK_RATIO: Final = 3
+"""A streak of zeros is long beyond that many runs, and this multiple of the longest earlier one."""
 COUNTER_RISES_MIN: Final = 3
 
 
@@ -33,13 +38,17 @@ def zero_habits(runs: Runs) -> tuple[Mask, Mask]:
     for weeks in (1, 2):
         then_us = local_us - weeks * 7 * DAY_US
         then = np.searchsorted((local_us[1:] + local_us[:-1]) // 2, then_us)
-        is_weekly &= is_zero[then] & (then < streak_start)
-        is_weekly &= np.abs(local_us[then] - then_us) <= HOUR_US
+        was_zero = is_zero[then] & (then < streak_start)
+        was_zero &= np.abs(local_us[then] - then_us) <= HOUR_US
+        is_weekly &= was_zero | ((weeks > 1) & (then_us < local_us[0] - HOUR_US))
     is_drop = is_zero & ~is_weekly & (streak_start == indexes)
     seen = np.minimum(indexes, WINDOW)
-    is_often = _count_before(is_drop) >= OFTEN * seen
-    is_often |= 2 * _count_before(is_zero) >= seen
-    return is_often[streak_start], is_weekly
+    is_often = _count_before(is_drop) >= np.maximum(OFTEN * seen, np.where(seen > FIRST_RUNS, 2, 1))
+    is_mostly = 2 * _count_before(is_zero) >= seen
+    streaks = indexes + 1 - streak_start
+    longest = np.append(0, np.maximum.accumulate(streaks * is_zero))[streak_start]
+    is_long = streaks > np.maximum(LONG_STREAK_RUNS, LONG_STREAK_RATIO * longest)
+    return is_mostly[streak_start] | (is_often[streak_start] & ~is_long), is_weekly
 
 
 def is_counter(values: NDArray[np.float64]) -> Mask:

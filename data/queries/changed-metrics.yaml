@@ -15,13 +15,14 @@ sql: |
   medians AS (
     SELECT arg_max(job, completed_at) AS job, metric, growth_min, arg_max(value, completed_at) AS latest,
       median(value) FILTER (completed_at < $since) AS median_before, median(value) FILTER (completed_at >= $since) AS median_now,
-      bool_or(value = 0) FILTER (completed_at < $since) AS was_zero
+      avg((value = 0)::INTEGER) FILTER (completed_at < $since) AS zero_share
     FROM measured GROUP BY job_id, metric, growth_min
   ),
   changes AS (
     SELECT *, CASE WHEN median_before IS NULL OR median_now IS NULL THEN NULL
       WHEN growth_min IS NOT NULL THEN if(median_now >= greatest(1.5 * median_before, median_before + growth_min), 'Rose', NULL)
-      WHEN latest = 0 AND NOT was_zero THEN 'Dropped to zero'
+      WHEN latest = 0 AND zero_share = 0 THEN 'Dropped to zero'
+      WHEN zero_share BETWEEN 0.25 AND 0.75 THEN NULL
       WHEN abs(median_now - median_before) < 0.5 * least(abs(median_now), abs(median_before)) THEN NULL
       WHEN median_now < median_before THEN 'Fell'
       WHEN median_now > median_before THEN 'Rose' END AS change

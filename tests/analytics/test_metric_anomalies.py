@@ -67,6 +67,13 @@ def test_a_drop_to_zero_is_one_anomaly_from_its_first_run_for_as_long_as_it_last
     assert (later.id, later.runs, later.state) == (first.id, 90, FindingState.OPEN)
 
 
+@pytest.mark.parametrize("early_zeros", [[0], [12], [3, 9, 15]])
+def test_early_zeros_do_not_hide_a_long_outage(early_zeros: list[int]) -> None:
+    rows = np.append(noisy(1200, 25), [0] * (1 if len(early_zeros) == 1 else 8))
+    rows[early_zeros] = 0
+    assert [anomaly.value for anomaly in latest(rows=rows)] == [0]
+
+
 def test_a_zero_after_a_smaller_drop_is_a_new_anomaly() -> None:
     [drop] = latest(rows=[1200] * 31 + [300])
     found = latest(rows=[1200] * 31 + [300, 0], known=[drop])

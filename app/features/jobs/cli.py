@@ -450,8 +450,10 @@ def anomalies(
         if candidate["name"] == data["detector"]
     )
     judged = f"Detector: {data['detector']} ({title.lower()}), in {metric or data['unit']}."
-    if not data["enough"]:
-        available = len(data["runs"])
+    available = len(data["runs"])
+    if metric and not data["enough"] and available >= data["least"]:
+        lines = [judged, "No range is expected: the metric always grows, is often zero or is new."]
+    elif not data["enough"]:
         lines = [judged, f"Not enough data: {available} of {data['least']} required runs."]
     else:
         flagged = [_rounded(run) for run in data["runs"] if run["flagged"]]
