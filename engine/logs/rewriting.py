@@ -47,7 +47,7 @@ def _erased_frame(reader: LogReader, frame: Frame, erasers: Sequence[Eraser]) ->
     for mark in reader.marks(frame):
         part = text[start : mark.end].decode(errors="surrogateescape")
         for eraser in erasers:
-            part = eraser.erase(part, "output")
+            part = eraser.erase(part, "log")
         erased += part.encode(errors="surrogateescape")
         marks.append(mark._replace(end=len(erased)))
         start = mark.end

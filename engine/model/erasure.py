@@ -19,6 +19,8 @@ PEOPLE: Final = frozenset({"by", "actor", "initiator", "owner", "approvers", "me
 """Fields that hold names of people, in addition to every field that ends in `_by`."""
 PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
 """Free-text fields, in which an erased name is replaced wherever it is a whole word."""
+LOG_TEXT: Final = frozenset({"log", "cause_line", "warnings"})
+"""What commands have printed. There, the name is also replaced in paths, addresses and colour."""
 DEFINITIONS: Final = frozenset({"config", "body"})
 """Fields with documents that can be applied again.
 
@@ -71,6 +73,8 @@ class Eraser:
     {'by': 'per_1', 'job': 'ann', 'reason': 'paused by per_1', 'note': 'ask per_1.'}
     >>> eraser.erase("@ann, not anna, key:ann, shop/ann or ann@example.com", "note")
     '@per_1, not anna, key:ann, shop/ann or ann@example.com'
+    >>> eraser.erase("user:ann in /home/ann, not anna", "log")
+    'user:per_1 in /home/per_1, not anna'
     """
 
     def __init__(self, name: str, person: str):
@@ -79,6 +83,7 @@ class Eraser:
         self.escaped = msgspec.json.encode(name)[1:-1]
         word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
         self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
+        self._log_word = re.compile(rf"(\x1b\[[0-9;]*m|(?<!\w)){re.escape(name)}(?!\w)")
         # Matches the phrases with which Chronos names people in reasons and errors.
         self._phrase = re.compile(
             rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"
@@ -91,7 +96,9 @@ class Eraser:
     def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
         """Return a copy of a value with the name erased, or the same object if nothing changes."""
         result: Any = value
-        if field in PRESERVED_FIELDS or isinstance(value, Enum | int | float | None):
+        if field in PRESERVED_FIELDS or isinstance(
+            value, Enum | int | float | msgspec.UnsetType | None
+        ):
             return value
         if isinstance(value, str):
             result = self._text(value, field, is_definition)
@@ -106,6 +113,8 @@ class Eraser:
             return self.person if text == self.name else text
         if is_definition:
             return text
+        if field in LOG_TEXT:
+            return self._log_word.sub(lambda match: match[1] + self.person, text)
         return (self._word if field in PROSE else self._phrase).sub(self.person, text)
 
     def _container(self, value: Any, field: str, is_definition: bool) -> Any:

@@ -291,7 +291,8 @@ def _erase_column(
 
 def _erased(text: str, column: Column, eraser: Eraser) -> str:
     if column.type != "JSON":
-        return eraser.person if text == eraser.name else eraser.erase(text, column.name)
+        field = "cause_line" if column.name == "cause" else column.name
+        return eraser.person if text == eraser.name else eraser.erase(text, field)
     try:
         value = msgspec.json.decode(text)
         erased = eraser.erase(value, column.name)

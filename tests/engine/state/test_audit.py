@@ -3,8 +3,10 @@
 import pytest
 
 from engine.core.ids import person_id
+from engine.model.erasure import Eraser
 from engine.model.incident import AlertKind, Incident
 from engine.model.kinds.user import Identity
+from engine.model.runs.execution import AttemptResult
 from engine.model.saved_query import SavedQuery
 from engine.proof.head import AuditHead
 from engine.state.messages import Origin
@@ -167,6 +169,13 @@ def test_level_3_erases_only_the_fields_that_its_release_erased():
     machine.ok(ErasePerson(name="alice"))
     assert machine.view.resource("other//x").body == {"owner": "alice"}
     assert machine.view.circuits()[0].by == "alice"
+
+
+def test_a_record_with_unset_fields_can_be_erased():
+    result = AttemptResult(
+        execution_id="e", attempt=1, outcome="failed", started_us=0, finished_us=0, error="by ann"
+    )
+    assert Eraser("ann", "per_1").erase(result).error == "by per_1"
 
 
 def test_an_erasure_is_remembered_for_thirty_days(machine):

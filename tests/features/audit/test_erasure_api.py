@@ -18,7 +18,7 @@ from app.features.collaboration.erasure import DraftEraser
 from app.node.current_jobs import CurrentJobs
 from engine.core.clock import DAY_US, SystemClock
 from engine.history.retention.policy import ClockStability
-from engine.history.storage.schema import AUDIT, STORED
+from engine.history.storage.schema import AUDIT, EXECUTIONS, STORED
 from engine.model.erasure import IDENTIFIERS, names_people
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
@@ -64,6 +64,8 @@ def add_row_to_every_table(db):
                 values[column.name] = "'x'" if column.name in IDENTIFIERS else f"'{text}'"
             elif column.type == "JSON" and column.name not in IDENTIFIERS:
                 values[column.name] = f"""'{{"data": {{"changed_by": "{NAME}"}}}}'"""
+        if table is EXECUTIONS:
+            values["cause"] = values["cause_line"] = f"'no access for user:{NAME}'"
         if table is not AUDIT:
             names = ", ".join(f'"{name}"' for name in values)
             db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")
