@@ -15,7 +15,8 @@ from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.logs.frames import Stream
 
 GAP_NOTICE: Final = "[the log was rotated; some output may be missing]"
-CUT_NOTICE: Final = "[the rest of the log could not be read]"
+CUT_WARNING: Final = "the rest of the log could not be read"
+CUT_NOTICE: Final = f"[{CUT_WARNING}]"
 SILENCE_S: Final = 30.0
 """How long a log stream may be silent before it is reopened, in case its connection is dead."""
 _TIMESTAMP: Final = re.compile(rb"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d) ")

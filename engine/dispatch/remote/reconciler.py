@@ -37,7 +37,7 @@ UNREACHABLE_S: Final = 10.0
 REFUSED_S: Final = 15.0
 """How long refusals are retried, since a server that is starting may not know its users yet."""
 OUTPUT_S: Final = 30.0
-"""How long reading the output of finished work may take, before it is reported as incomplete."""
+"""How long the output of finished work may stall, before it is reported as incomplete."""
 RETRY_DELAY_S_MAX: Final = 5.0
 CHECK_INTERVAL_S, CHECK_INTERVAL_S_MAX = 1.0, 15.0
 CHECK_INTERVAL_RATIO: Final = 0.1
@@ -165,16 +165,30 @@ class Reconciler:
 
     async def _read_result(self, work: RemoteWork) -> AttemptResult:
         self._progress.mark_ended()
-        self._limit_wait(OUTPUT_S)
         if self._follower is not None:
             self._follower.cancel()
         with suppress(TimeoutError, Refusal):
-            async with asyncio.timeout(OUTPUT_S):
-                await self._retry(work.read_output)
+            await self._read_output(work)
         try:
             return self._progress.finish(await work.result())
         except Refusal as failure:
             return _as_own_failure(work, failure_result(self._progress, failure))
+
+    async def _read_output(self, work: RemoteWork) -> None:
+        """Read the rest of the output, for as long as more of it arrives."""
+        reading, earlier_bytes = asyncio.ensure_future(self._retry(work.read_output)), -1
+        try:
+            while not reading.done() and work.output_bytes > earlier_bytes:
+                earlier_bytes = work.output_bytes
+                self._limit_wait(OUTPUT_S)
+                await asyncio.wait([reading], timeout=OUTPUT_S)
+                if self.is_cancelled:
+                    break
+        finally:
+            reading.cancel()
+        await asyncio.wait([reading])
+        if not reading.cancelled():
+            reading.result()
 
     async def _stop(self, work: RemoteWork) -> AttemptResult:
         waited_for, error = work.waits_for, work.fatal_error

@@ -67,6 +67,11 @@ class RemoteWork(ABC):
         self._may_send = may_send
         self._starting: asyncio.Task[Any] | None = None
 
+    @property
+    def output_bytes(self) -> int:
+        """How much of the work's log has been read."""
+        return 0
+
     @abstractmethod
     async def find(self) -> bool:
         """Look for this attempt's work, or else for work of its run that it `may_adopt`."""

@@ -58,14 +58,29 @@ class TimedWork(RemoteWork):
         return self.now >= self.ends_at
 
 
-def reconcile(lasts, outage=(), error=None, guarantee="at_least_once", **fields):
+class SlowLogWork(TimedWork):
+    """Its log arrives for 200 seconds after its end, and then stalls."""
+
+    output_bytes = 0
+
+    async def read_output(self):
+        for _ in range(200):
+            await asyncio.sleep(1)
+            self.output_bytes += 1
+        await asyncio.Event().wait()
+
+    async def result(self):
+        return Reply(f"{self.output_bytes} bytes")
+
+
+def reconcile(lasts, outage=(), error=None, guarantee="at_least_once", kind=TimedWork, **fields):
     """Return an attempt's result and its number of starts. Its timeout is 300 seconds."""
 
     async def main():
         job = known("job_a", spec("a", guarantee=guarantee))
         run = {"job_id": job.id, "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
         execution = Execution(id="exe_1", status=Status.RUNNING, **run, **fields)
-        work = TimedWork(
+        work = kind(
             Request(execution=execution, job=job), lasts, outage, error or Unreachable("down")
         )
         reconciler = Reconciler(work.request, SystemClock(), lambda: asyncio.sleep(0, work), print)
@@ -95,6 +110,11 @@ def reconcile(lasts, outage=(), error=None, guarantee="at_least_once", **fields)
 def test_the_result_is_what_the_server_confirms(lasts, outage, outcome, starts):
     result, started = reconcile(lasts, outage)
     assert (result.outcome, started, result.reached) == (outcome, starts, bool(starts))
+
+
+def test_a_log_is_read_for_as_long_as_more_of_it_arrives():
+    result, _ = reconcile(10, kind=SlowLogWork)
+    assert (result.outcome, result.response) == ("success", "200 bytes")
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
-from engine.dispatch.remote.log import CUT_NOTICE, RemoteLog
+from engine.dispatch.remote.log import CUT_NOTICE, CUT_WARNING, RemoteLog
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Vanished, remote_work_name
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact, secrets_of
@@ -133,6 +133,10 @@ class ContainerRun(RemoteWork):
                     await self._log.read(open_log)
                 await asyncio.sleep(RETRY_DELAY_S)
 
+    @property
+    def output_bytes(self) -> int:
+        return self._output.written
+
     async def read_output(self) -> None:
         try:
             await self._log.read(partial(self._engine.log, self.name))
@@ -172,6 +176,7 @@ class ContainerRun(RemoteWork):
             raise Vanished("the container was removed before its result could be read")
         if not self._is_read:
             self._output.notice(CUT_NOTICE)
+            self.report = self.report.with_warnings(CUT_WARNING)
         reply = self.current_reply()._replace(status_code=container.exit_status)
         if not self._is_success(container):
             self.has_failed_by_itself = not (container.error or container.is_out_of_memory)

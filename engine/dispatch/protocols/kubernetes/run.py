@@ -27,7 +27,7 @@ from engine.dispatch.protocols.kubernetes.pods import (
     describe_condition,
     pod_of,
 )
-from engine.dispatch.remote.log import CUT_NOTICE
+from engine.dispatch.remote.log import CUT_NOTICE, CUT_WARNING
 from engine.dispatch.remote.work import RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact, secrets_of
@@ -243,6 +243,10 @@ class KubernetesRun(RemoteWork):
         )
         return self._is_gone and await self.has_ended(is_cached=True)
 
+    @property
+    def output_bytes(self) -> int:
+        return self._output.written
+
     async def read_output(self) -> None:
         status = self._job.get("status", {})
         if len(self._pods) < status.get("succeeded", 0) + status.get("failed", 0):
@@ -273,6 +277,7 @@ class KubernetesRun(RemoteWork):
             raise Vanished("the Kubernetes Job was deleted before its result could be read")
         if not self._is_read:
             self._output.notice(CUT_NOTICE)
+            self.report = self.report.with_warnings(CUT_WARNING)
         reply = self.current_reply()
         if end == "Complete" and not self._was_interrupted:
             succeeded = min(pods, key=lambda pod: bool(pod.error), default=None)
