@@ -25,7 +25,7 @@ LINE_CHARS_MAX: Final = 10_000
 """In a longer line, the first match counts, because finding all can take quadratic time."""
 _ANSI: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
 _GROUPED: Final = re.compile(
-    r"[+-]?\d{1,3}(?:([,'_ \xa0\u202f])\d{3}(?:\1\d{3})*(?:\.\d+)?|(\.)\d{3}(?:\.\d{3})+)"
+    r"[+-]?[1-9]\d{0,2}(?:([,'_ \xa0\u202f])\d{3}(?:\1\d{3})*(?:\.\d+)?|(\.)\d{3}(?:\.\d{3})+)"
 )
 
 
@@ -102,8 +102,8 @@ def last_match(pattern: str, text: str) -> str | None:
 def _ungrouped(text: str) -> str:
     """Remove the thousands separators from a number.
 
-    >>> [*map(_ungrouped, ("1,234.5", "1 234", "1.234.567", "1.234", "1,5"))]
-    ['1234.5', '1234', '1234567', '1.234', '1,5']
+    >>> [*map(_ungrouped, ("1,234.5", "1 234", "1.234.567", "1.234", "1,5", "0,125"))]
+    ['1234.5', '1234', '1234567', '1.234', '1,5', '0,125']
     """
     match = _GROUPED.fullmatch(text)
     return text.replace(match[1] or match[2], "") if match else text

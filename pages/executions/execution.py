@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -31,6 +32,8 @@ VALUES_SHOWN = 8
 VALUE_CHARS = 400
 VALUES_HEIGHT_PX = 280
 """Metrics or outputs beyond either limit scroll in a box of this height."""
+IDENTIFIER = re.compile(r"0\d+|\d{16,}|\d+e\d+")
+"""Numbers whose exact text may matter, such as a postcode, a long ID or a commit."""
 EFFECTS = {
     "failure": (
         "Injected by the chaos experiment **{}**. This failure does not reflect the target's "
@@ -222,7 +225,11 @@ def _reported_values(execution: types.ExecutionDetail) -> None:
     metrics = execution.get("metrics", {})
     groups = {
         "Metrics": {name: _metric_text(name, value) for name, value in metrics.items()},
-        "Outputs": {name: text for name, text in outputs.items() if name not in metrics},
+        "Outputs": {
+            name: text
+            for name, text in outputs.items()
+            if name not in metrics or IDENTIFIER.fullmatch(text)
+        },
     }
     for title, values in groups.items():
         if values:

@@ -22,7 +22,7 @@ NUMBER_CHARS_MAX: Final = 100
 BUILT_IN_METRICS: Final = ("duration_ms", "cpu_ms", "peak_memory_bytes")
 NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
 _NUMBER: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)
-_NOT_FINITE: Final = re.compile(r"[+-]?(?:nan|inf|infinity)", re.IGNORECASE)
+_NOT_FINITE: Final = re.compile(r"[+-]?(?:nan|inf|infinity)", re.IGNORECASE | re.ASCII)
 _FORMATTED_NUMBER: Final = re.compile(r"[+-]?\d+(?:(?:,\d{3})+(?:\.\d+)?|,\d+)", re.ASCII)
 
 
@@ -74,8 +74,11 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             else:
                 outputs[name] = text
                 metrics.pop(name, None)
-                if _NUMBER.fullmatch(text):
+                is_number = _NUMBER.fullmatch(text) or _NOT_FINITE.fullmatch(text)
+                if is_number and math.isfinite(float(text)):
                     metrics[name] = float(text)
+                elif is_number:
+                    warnings.append(f"{source} is no metric, because its number is not finite")
                 elif _FORMATTED_NUMBER.fullmatch(text):
                     warnings.append(f"{source} is no metric; write the number without commas")
         return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
@@ -108,10 +111,12 @@ class AttemptReport(Value, frozen=True, kw_only=True):
         """
         values, warnings = [], []
         if len(data := text.encode(errors="replace")) > limits.OUTPUT_FILE.maximum:
-            text = data[: limits.OUTPUT_FILE.maximum].rpartition(b"\n")[0].decode()
-            rest = text.count("\n") + 2 if text else 1
-            reason = limits.OUTPUT_FILE.reason
-            warnings.append(f"CHRONOS_OUTPUT was ignored from line {rest} on, because it {reason}")
+            # Any value that was read could have been replaced in the rest of the file.
+            line_number = data.count(b"\n", 0, limits.OUTPUT_FILE.maximum) + 1
+            return self.with_warnings(
+                f"all of CHRONOS_OUTPUT was ignored, because at line {line_number} it "
+                f"{limits.OUTPUT_FILE.reason}; write each value once"
+            )
         for number, line in enumerate(text.replace("\x00", "\ufffd").split("\n"), 1):
             line = line.lstrip("\ufeff").strip()  # noqa: PLW2901  # only the clean line is needed
             name, equals, value = line.partition("=")
@@ -139,8 +144,6 @@ def _problem(name: str, text: str, outputs: dict[str, str]) -> str:
     """Return why a value cannot be added to the outputs, or "" if it can."""
     if problem := name_problem(name):
         return problem
-    if _NOT_FINITE.fullmatch(text) or (_NUMBER.fullmatch(text) and math.isinf(float(text))):
-        return "its number is not finite"
     if name not in outputs and len(outputs) >= limits.REPORTED_VALUES.maximum:
         return f"it {limits.REPORTED_VALUES.reason}"
     others = sum(len(value) for other, value in outputs.items() if other != name)

@@ -88,11 +88,17 @@ def test_a_file_from_windows_gives_the_same_values(encoding):
 
 
 def test_values_beyond_the_limits_become_warnings():
-    report = NO_REPORT.with_output_file("".join(f"m{n}=1\n" for n in range(20_000)))
+    report = NO_REPORT.with_output_file("".join(f"m{n}=1\n" for n in range(200)))
     assert len(report.metrics) == limits.REPORTED_VALUES.maximum
     assert len(report.warnings) == WARNINGS_MAX
-    assert "64 KiB" in report.warnings[0]
-    assert "line 101 " in report.warnings[1]
+    assert "line 101 " in report.warnings[0]
+    counted = NO_REPORT.with_output_file("".join(f"last_id={n}\n" for n in range(10_000)))
+    assert (counted.outputs, "64 KiB" in counted.warnings[0]) == ({}, True)
+
+
+def test_a_hash_that_looks_like_a_huge_number_stays_an_output():
+    report = NO_REPORT.with_output_file("commit=81e4027")
+    assert (report.outputs, report.metrics) == ({"commit": "81e4027"}, {})
 
 
 @pytest.mark.parametrize("seed", range(50))
