@@ -17,12 +17,13 @@ from app.node.hooks import NodeHooks, call_all
 from app.node.node_protocols import node_dispatcher_factories
 from app.node.replication import Replication
 from app.node.sensitive_requests import protected_result
+from engine.core.ids import JobId
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
-from engine.logs.store import FOLDER, LogStore
+from engine.logs.store import COMPARED_RUNS, FOLDER, LogId, LogStore
 from engine.model.runs.execution import AttemptResult
 
 log = structlog.get_logger(__name__)
@@ -52,6 +53,7 @@ class Dispatch:
             replication.machine_clock,
             config.history.logs.size_max,
         )
+        self.logs.successes_of = partial(_successful_logs, replication)
         self.opener = CredentialResolver(
             view,
             replication.keyring,
@@ -134,3 +136,10 @@ class Dispatch:
         self.worker.stop(grace_us)
         call_all(self._hooks.after_dispatch_stop)
         self.opener.close()
+
+
+def _successful_logs(replication: Replication, job_id: JobId) -> list[LogId]:
+    runs, _, _ = replication.queries.executions(
+        job_id=job_id, status="success", limit=COMPARED_RUNS
+    )
+    return [LogId(run["id"], run["attempts"]) for run in runs if run["attempts"]]

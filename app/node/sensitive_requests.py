@@ -91,7 +91,7 @@ async def reported_result(
     view: View, request: Request, result: AttemptResult, logs: LogStore | None = None
 ) -> AttemptResult:
     """Check and redact a result that a worker or a target has reported through the API."""
-    if request.checks_response:
+    if request.checks_response or result.has_cause_line:
         from engine.dispatch.response_check import checked_result  # few jobs need it
 
         result = await asyncio.to_thread(checked_result, request, result, logs)

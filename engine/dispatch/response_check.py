@@ -10,9 +10,10 @@ from typing import Final
 
 from msgspec import UNSET, structs
 
-from engine.core.containment import describe_error, report_item_failure
+from engine.core.containment import contained, describe_error, report_item_failure
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request, TargetRejection, WorkerLimits
 from engine.dispatch.hooks import DispatchHooks
+from engine.dispatch.new_cause import with_new_cause
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.response_metrics import with_job_metrics
 from engine.dispatch.secrets.redactor import redact_result
@@ -33,6 +34,9 @@ def checked_result(
     """Apply the job's metrics and success condition, and drop the whole response. May be slow."""
     spec, whole = request.job.spec, result.whole or _NOT_CAPTURED
     result = structs.replace(result, whole=UNSET)
+    if logs:
+        with contained("job", request.job.id):
+            result = with_new_cause(request.job.id, result, logs)
     if spec.metrics and not result.lease:
         try:
             result = with_job_metrics(spec, result, whole, logs)
@@ -98,7 +102,7 @@ class ResponseChecker:
 
         def start() -> None:
             try:
-                if not self._hooks.judges(request):
+                if not (request.checks_response and self._hooks.judges(request)):
                     then(checked_result(request, redact_result(shortened(result), secrets), logs))
                     return
                 redacted = redact_result(shortened(result), (*secrets, *request.sensitive))

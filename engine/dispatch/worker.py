@@ -39,7 +39,7 @@ from engine.dispatch.guards.guard import Guards
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.protocol_loader import ProtocolLoader
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.response_capture import with_capture
+from engine.dispatch.response_capture import LOG_PROTOCOLS, with_capture
 from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
 from engine.dispatch.secrets.redactor import log_protocol_failure
 from engine.dispatch.secrets.resolver import Resolver
@@ -504,8 +504,12 @@ class Worker:
                     # The breaker counts the target's real result.
                     self.guards.record_result(taken, result_of(finished))
                     continue
-                if taken.request.checks_response and not is_judged:
-                    self._check_response(taken, result_of(finished))
+                needs_check = taken.request.checks_response
+                if protocol in LOG_PROTOCOLS:
+                    result = result_of(finished)
+                    needs_check |= result.has_cause_line
+                if needs_check and not is_judged:
+                    self._check_response(taken, result_of(result))
                     continue
             except Exception as error:
                 report_item_failure("job", taken.request.job.id, error)
@@ -517,7 +521,7 @@ class Worker:
             self._waiting.done(taken)
 
     def _check_response(self, taken: QueuedAttempt, result: AttemptResult) -> None:
-        """Hold an attempt until its plugins and success condition have checked its response."""
+        """Hold an attempt until its response has been checked, or its cause compared."""
         attempt = result.execution_id, result.attempt
 
         def judged(result: AttemptResult) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
@@ -13,6 +13,7 @@ from engine.model.runs.error_lines import (
     KEYWORDS,
     CandidateLine,
     find_error_line,
+    signature,
 )
 from engine.model.runs.log_text import plain_line
 
@@ -27,6 +28,26 @@ _DIGITS: Final = b"123456789"  # not 0, so that "0 errors" differs from "3 error
 
 def find_cause_line(log: LogReader) -> CandidateLine | None:
     """Return the line that explains a failure, or None if no line can."""
+    return find_error_line(_candidates(log))
+
+
+def find_new_cause_line(
+    log: LogReader, successes: Iterable[LogReader], found: CandidateLine
+) -> CandidateLine | None:
+    """Look for another line if all of the job's recent successes had the one that was found."""
+    usual: set[tuple[str, int]] | None = None
+    for success in successes:
+        signatures = {*map(signature, _candidates(success))}
+        usual = signatures if usual is None else usual & signatures
+        if signature(found) not in usual:
+            return found
+    if usual is None:
+        return found
+    return find_error_line([line for line in _candidates(log) if signature(line) not in usual])
+
+
+def _candidates(log: LogReader) -> list[CandidateLine]:
+    """Return the distinct lines that have a keyword, and the last lines."""
     distinct: dict[bytes, Line] = {}
     for block in _scanned_blocks(log):
         texts = block.split()
@@ -40,15 +61,13 @@ def find_cause_line(log: LogReader) -> CandidateLine | None:
             del distinct[key]
     last_lines = map(_visible, log.lines(max(1, log.line_count - LAST_LINES)))
     lines = {line.number: line for line in (*distinct.values(), *last_lines)}
-    return find_error_line(
-        [
-            CandidateLine(
-                number, plain_line(line.text.decode(errors="replace")), line.stream is Stream.STDERR
-            )
-            for number, line in sorted(lines.items())
-            if line.stream is not Stream.NOTICE
-        ]
-    )
+    return [
+        CandidateLine(
+            number, plain_line(line.text.decode(errors="replace")), line.stream is Stream.STDERR
+        )
+        for number, line in sorted(lines.items())
+        if line.stream is not Stream.NOTICE
+    ]
 
 
 def _visible(line: Line) -> Line:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from engine.core.clock import Clock
-from engine.core.ids import ExecutionId, Instant
+from engine.core.ids import ExecutionId, Instant, JobId
 
 if TYPE_CHECKING:
     from engine.logs.reader import LogReader
@@ -33,6 +33,8 @@ OVERLAP_BYTES: Final = 40
 RESERVE_BYTES: Final = 256 << 20
 """The disk space that logs leave free for the Raft log and the history."""
 BLOCK_BYTES: Final = 4096
+COMPARED_RUNS: Final = 3
+"""How many successful runs the log of a failure is compared with."""
 _NAME: Final = re.compile(r"(\w{2,80})\.([1-9]\d{0,5})", re.ASCII)
 
 
@@ -82,6 +84,7 @@ class LogStore:
 
     Attributes:
         on_change: called in any thread with each log that this machine should pass on.
+        successes_of: returns the logs of a job's latest successful runs, newest first.
         added_bytes: how much has been written since the start.
         writing: the logs that commands are writing on this machine.
     """
@@ -91,6 +94,7 @@ class LogStore:
         self.clock = clock
         self.log_bytes_max = log_bytes_max
         self.on_change: Callable[[LogId], None] = lambda _: None
+        self.successes_of: Callable[[JobId], list[LogId]] = lambda _: []
         self.added_bytes = 0
         self.writing: set[LogId] = set()
         self._lock = threading.Lock()

@@ -161,10 +161,12 @@ class _FrameSink:
         self._hold(text, marks)
         with suppress(OSError):
             self._write_held()
-            if is_finished:
-                self._write(END)
         while self._held:
             self._drop_oldest()
+        with suppress(OSError):
+            self._write_held()  # only the notice of what was just dropped
+            if is_finished:
+                self._write(END)
         self.store.writing.discard(self._log)
 
     def _hold(self, text: bytes, marks: list[Mark]) -> None:

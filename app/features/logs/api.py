@@ -27,7 +27,7 @@ from app.features.logs.lines import Pattern, select_lines
 from app.features.logs.new_lines import LogComparison
 from app.features.logs.schemas import LogBytes, LogLines, LogMatch, LogMatches, NewLines, Output
 from engine.core.clock import SECOND_US
-from engine.logs.store import LogId
+from engine.logs.store import COMPARED_RUNS, LogId
 
 if TYPE_CHECKING:
     from app.features.executions.schemas import ExecutionDetail
@@ -48,7 +48,6 @@ SEARCH_S: Final = 2.0
 RUN_SEARCH_S: Final = 20.0
 RANGE_BYTES_MAX: Final = 4 << 20
 OUTPUT_BYTES_MAX: Final = 64 << 10
-COMPARED_RUNS: Final = 3
 SEARCHED_RUNS: Final = 20
 MATCHES_PER_LOG: Final = 100
 

@@ -35,9 +35,12 @@ _NOTICES: Final = {
     "incomplete": "the end of the log is missing, because the machine that ran it did not send it",
 }
 _GONE: Final = (
-    "only an excerpt is available: the log was deleted at the disk limit, or is on a machine or "
-    "in cold storage that cannot be reached"
+    "only an excerpt is available: the log was deleted at the disk limit, is on a machine or "
+    "in cold storage that cannot be reached, or predates the restore of a backup"
 )
+_NEVER_STORED: Final = "only an excerpt is available: the release that ran it kept no logs"
+_OMISSION: Final = " characters left out]\n"
+"""Earlier releases recorded only in its text that an excerpt is incomplete."""
 
 
 class AttemptLog(NamedTuple):
@@ -113,6 +116,8 @@ async def _find(
     text = attempt["response"] if attempt else run["response"] * (log_id.attempt == run["attempts"])
     is_gone = is_expected or bool(attempt and attempt.get("log_missing_bytes"))
     notice = _GONE if is_gone else run.get("attempts_missing", "")
+    if is_command and not notice and _OMISSION in text:
+        notice = _NEVER_STORED
     return LogReader.of_text(text, ended_us), "excerpt" if text or notice else "complete", notice
 
 

@@ -12,6 +12,7 @@ import typer
 
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
+from app.sdk.chronos_client.errors import NotFound
 from app.sdk.chronos_client.values import job_ref
 from app.sdk.chronos_client.waiting import OPEN, wait_until
 from engine.model.runs.failure_text import failure_text
@@ -76,19 +77,27 @@ def logs(
         print_log = printer.print_bytes
         if grep or timestamps:
             print_log = partial(printer.print_lines, pattern=grep, timestamps=timestamps)
-        first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
-        start = first["lines"][0] if tail and first["lines"] else None
-        number = first["attempt"]
-        if number:
-            print_log(number, start)
-        while follow and not attempt and printer.wait_for_attempt(number + 1):
-            number += 1
-            if number > 1:
-                print_notice(f"attempt {number}:")
-            print_log(number, None)
+        try:
+            first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
+        except NotFound as error:
+            if [detail.get("field") for detail in error.details] != ["path"]:
+                raise
+            if attempt or tail or grep or timestamps:
+                refuse("this node keeps no logs; upgrade it, or use no option but --follow")
+            has_output = printer.print_output()
+        else:
+            start = first["lines"][0] if tail and first["lines"] else None
+            number, has_output = first["attempt"], bool(first["size_bytes"])
+            if number:
+                print_log(number, start)
+            while follow and not attempt and printer.wait_for_attempt(number + 1):
+                number += 1
+                if number > 1:
+                    print_notice(f"attempt {number}:")
+                print_log(number, None)
         ended = printer.call(partial(client.executions.read, printer.run))
     if ended["status"] in OPEN:
-        if not (first["size_bytes"] or follow):
+        if not (has_output or follow):
             print_notice("no output yet; to wait for it, add --follow")
     elif ended["status"] != "success":
         cause = failure_text(ended)
@@ -130,6 +139,24 @@ class _Printer:
             outage_s=FOLLOW_OUTAGE_S,
         )
         return _attempts_begun(run) >= number
+
+    def print_output(self) -> bool:
+        """Print what a node of an earlier release has, and return whether there was anything."""
+        read, attempt = partial(self._executions.read_output, self.run), 0
+        part = self.call(read)
+        while True:
+            if part["text"]:
+                if part["missed"]:
+                    print_notice("some earlier output is no longer available")
+                typer.echo(part["text"], nl=False)
+                attempt = part["attempt"]
+            if not self._follows or part["status"] not in OPEN:
+                break
+            part = self.call(partial(read, after=part["next"], wait=WAIT))
+        run = self._executions.read(self.run)
+        if run["status"] not in OPEN and run["response"] and attempt < max(1, run["attempts"]):
+            typer.echo(run["response"].removesuffix("\n"))
+        return bool(attempt)
 
     def print_bytes(self, attempt: int, start: types.LogLine | None) -> None:
         """Print a log exactly as it was written."""

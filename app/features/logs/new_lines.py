@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
+import re
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final
 
@@ -16,9 +17,11 @@ COMPARED_BYTES_MAX: Final = 64 << 20
 """Of a longer log, half of this is compared at its start, and half at its end."""
 DISTINCT_LINES_MAX: Final = 20_000
 SHOWN_MAX: Final = 50
-SMALL_LOG_BYTES: Final = 256 << 10
+FEW_LINES: Final = 100
+CODES_MAX: Final = 20
 LINE_BYTES_MAX: Final = 500
 _HEX_DIGITS: Final = b"0123456789abcdef"
+_CODE: Final = re.compile(rb"[\w.-]*\d")
 
 
 class LogComparison:
@@ -31,6 +34,7 @@ class LogComparison:
     def __init__(self) -> None:
         self._usual: set[str] = set()
         self._masked: dict[bytes, str] = {}
+        self._cache_max = 0
         self.is_partial = False
 
     def learn(self, log: LogReader) -> None:
@@ -53,26 +57,41 @@ class LogComparison:
         return lines, len(first)
 
     def _masked_lines(self, log: LogReader) -> Iterator[tuple[str, Line, int]]:
-        """Yield each group of similar lines of a block: its masked text, first line and size.
-
-        Masking is slow, so in a large log, lines that differ only in digits are masked once.
-        """
+        """Yield each group of similar lines of a block: its masked text, first line and size."""
         half = COMPARED_BYTES_MAX // 2
         frames = [frame for frame in log.frames if not half <= frame.offset < log.size - half]
         self.is_partial |= len(frames) < len(log.frames)
-        ignored = _HEX_DIGITS if log.size > SMALL_LOG_BYTES else b""
-        budget = len(self._masked) + DISTINCT_LINES_MAX
+        self._cache_max = len(self._masked) + DISTINCT_LINES_MAX
         for block in log.blocks_of(frames):
-            keys = block._replace(text=block.text.translate(None, ignored)).split()
-            counts = Counter(keys)
-            first = dict(zip(reversed(keys), reversed(range(len(keys))), strict=True))
-            for line in block.lines(sorted(first.values())):
-                key = keys[line.number - block.first_number]
-                cached = key[:LINE_BYTES_MAX] + (b"\n" if ignored else b"")
-                if cached not in self._masked:
-                    if len(self._masked) >= budget:
-                        self.is_partial = True
-                        continue
-                    text = plain_line(line.text.decode(errors="replace"))
-                    self._masked[cached] = mask(text[:LINE_BYTES_MAX])
-                yield self._masked[cached], line, counts[key]
+            texts, similar = block.split(), defaultdict[bytes, list[int]](list)
+            keys = block._replace(text=block.text.translate(None, _HEX_DIGITS)).split()
+            for index, key in enumerate(keys):
+                similar[key].append(index)
+            sizes = dict(group for part in similar.values() for group in self._groups(texts, part))
+            for line in block.lines(sorted(sizes)):
+                index = line.number - block.first_number
+                yield self._mask(texts[index]), line, sizes[index]
+
+    def _groups(self, texts: list[bytes], indexes: list[int]) -> Iterator[tuple[int, int]]:
+        """Split lines that differ only in digits into groups, and yield each one's first and size.
+
+        Masking is slow, so one of many such lines stands for all that have its codes and hosts.
+        """
+        for _ in range(CODES_MAX):
+            if len(indexes) <= FEW_LINES:
+                break
+            codes = _CODE.findall(self._mask(texts[indexes[0]]).encode())
+            others = {index for code in codes for index in indexes[1:] if code not in texts[index]}
+            yield indexes[0], len(indexes) - len(others)
+            indexes = sorted(others)
+        yield from ((index, 1) for index in indexes)
+
+    def _mask(self, text: bytes) -> str:
+        """Return a line's masked text, or "" once too many different lines have been masked."""
+        text = text.rstrip(b"\r").rpartition(b"\r")[2][:LINE_BYTES_MAX]
+        if text not in self._masked:
+            if len(self._masked) >= self._cache_max:
+                self.is_partial = True
+                return ""
+            self._masked[text] = mask(plain_line(text.decode(errors="replace")))
+        return self._masked[text]

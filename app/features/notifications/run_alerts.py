@@ -17,6 +17,7 @@ from engine.dispatch.target_names import job_server_name, uses_shared_server
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
+from engine.model.runs.cause import Cause
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Trigger
 from engine.model.runs.failure_text import with_cause
@@ -201,6 +202,7 @@ def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
 def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Instant) -> Alert:
     """Build the alert for a successful run's warnings. Without any, it ends the earlier alert."""
     more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""
+    shared = Cause.of_line(warnings[0]).masked if warnings else ""
     return job_alert(
         AlertKind.WARNING,
         "warning" if warnings else "no-warning",
@@ -210,7 +212,7 @@ def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Insta
         observed_at=seen_us,
         cause=f"{warnings[0]}{more}" if warnings else "",
         execution_id=event.execution.id,
-        group=AlertGroup("warnings", "Several jobs succeeded with warnings"),
+        group=AlertGroup(f"warning:{shared}", "Several jobs succeeded with the same warning"),
         runs_disabled=not event.job.enabled,
         is_over=not warnings,
     )

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import msgspec
+
 from engine.model.runs.error_lines import CandidateLine, find_error_line
-from engine.model.runs.log_text import mask, plain_lines
+from engine.model.runs.log_text import mask, plain_line, plain_lines
 
 if TYPE_CHECKING:
     from engine.model.runs.execution import AttemptResult
@@ -19,7 +22,11 @@ _HTTP_STATUS: Final = re.compile(r"HTTP \d+")
 _UNEXPLAINED: Final = re.compile(r"exit status \d+(?:$|; the sandbox)|it reported a failure")
 _PROGRAM_NAME: Final = re.compile(r"^(?:psql|pg_\w+): (?=error: )")
 """The clients of PostgreSQL report the same errors, each under its own name."""
-_MESSAGE: Final = re.compile(r'"(?:message|error|detail)": ?"((?:[^"\\]|\\.)+)"')
+_MESSAGES: Final = [
+    re.compile(rf'"{key}" ?: ?("(?:[^"\\]|\\.)+")', re.IGNORECASE)
+    for key in ("message", "detail", "error_description", "error")
+]
+"""The JSON fields with a message, most specific first. A stored response may be cut off."""
 
 
 class Cause(NamedTuple):
@@ -38,6 +45,8 @@ def cause_of(result: AttemptResult, method: str) -> Cause:
     """Return the cause of an attempt that did not succeed. `method` is that of its job."""
     if result.report and result.report.cause_line:
         return Cause.of_line(result.report.cause_line)
+    if result.report and result.report.log and not result.report.log.missing_bytes:
+        return cause_in_response(result.error, "", method)  # no line of the log explains it
     return cause_in_response(result.error, result.response, method)
 
 
@@ -62,8 +71,10 @@ def cause_in_response(error: str, response: str, method: str) -> Cause:
 def _message(body: str) -> str:
     """Return the message in an HTTP response. HTML and other JSON have none."""
     lines = [line.strip() for line in plain_lines(body) if line.strip()]
-    if match := _MESSAGE.search(" ".join(lines)):
-        return match[1]
+    for pattern in _MESSAGES:
+        if match := pattern.search(" ".join(lines)):
+            with suppress(msgspec.DecodeError, UnicodeError):
+                return plain_line(" ".join(msgspec.json.decode(match[1], type=str).split()))
     if not lines or lines[0].startswith(("<", "{", "[")):
         return ""
     found = find_error_line([CandidateLine(*line) for line in enumerate(lines, 1)])

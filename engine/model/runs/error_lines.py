@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from enum import IntEnum
 from typing import Final, NamedTuple
 
+from engine.model.runs.log_text import mask
+
 KEYWORDS: Final = (
     *("err", "exception", "fatal", "panic", "critical", "fail", "not ", "n't ", "no ", "unable"),
     *("denied", "refused", "time", "invalid", "unknown", "unexpected", "exceed", "kill", "fault"),
@@ -78,6 +80,7 @@ _SUMMARY: Final = re.compile(
     r"|(?<![\w:.,-])\d+ (?:\w+ )?(?:errors?|failed|failures?)\b|compilation (?:aborted|terminated)",
     re.IGNORECASE,
 )
+_GIVES_UP: Final = re.compile(r"[,;:-] (?:aborting|exiting|giving up)\W*$", re.IGNORECASE)
 _COUNT: Final = re.compile(r"(?:^|[:,] )\d+ (?:\w+ ){0,2}(?:rejected|expired|invalid)\b")
 _FAILED_CHILD: Final = re.compile(r"non-zero exit|Command failed|exit(?:ed with)? (?:code|status)")
 _PROGRAM: Final = re.compile(r"(?!(?i:error|fatal))[A-Za-z_./][\w./-]*:")
@@ -130,6 +133,15 @@ def find_error_line(lines: Sequence[CandidateLine]) -> CandidateLine | None:
     return chosen._replace(text=chosen.text.strip())
 
 
+def signature(line: CandidateLine) -> tuple[str, int]:
+    """Return what a line has in common with the same line of another run.
+
+    The grade tells "0 errors" from "3 errors", which are masked alike.
+    """
+    text = line.text[:EXAMINED_CHARS_MAX].strip()
+    return mask(text), _grade(CandidateLine(line.number, text))
+
+
 def _first_of_group(lines: Sequence[CandidateLine], last: CandidateLine) -> CandidateLine:
     """Return the line from which `last` follows, preferring one that gives a reason."""
     group = [last]
@@ -159,7 +171,7 @@ def _grade(line: CandidateLine) -> _Grade:
         return _Grade.SUMMARY if _FAILED_CHILD.search(text) else _Grade.ERROR
     marker, harmless = _MARKER.search(text), _HARMLESS.search(text)
     if not text.strip() or (harmless and not (marker and marker.start() < harmless.start())):
-        return _Grade.HARMLESS
+        return _Grade.PLAIN if _GIVES_UP.search(text) else _Grade.HARMLESS
     if text.startswith("    ") and not marker:  # source code or a detail
         return _Grade.HARMLESS
     is_count = _COUNT.search(text) and not marker

@@ -382,6 +382,11 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     report: AttemptReport | UnsetType = UNSET
 
     @property
+    def has_cause_line(self) -> bool:
+        """Whether the attempt failed, and a line of its log explains why."""
+        return self.report is not UNSET and bool(self.report.cause_line)
+
+    @property
     def is_injected_failure(self) -> bool:
         """Whether a chaos experiment failed the attempt and no plugin turned it into a success."""
         is_failure = self.injected is not UNSET and self.injected.effect is Effect.FAILURE

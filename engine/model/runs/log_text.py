@@ -12,7 +12,8 @@ _CLOCK: Final = rf"\d\d?:\d\d:\d\d(?:[.,]\d+)?(?: ?[AP]M)?{_ZONE}?"
 _VARYING: Final = {
     # Status codes, error codes and hosts tell failures apart, so they stay.
     "code": r"(?i:\b(?:HTTP(?:/[\d.]+)?|status|code|errno|error:?|signal|SQLSTATE)[ =:\[]+)"
-    r"\d{1,5}\b(?![-:./]\d)|(?<=curl: )\(\d+\)|\bORA-\d+|\b[45]\d\d(?= [A-Z][a-z]+\b)",
+    r"\d{1,5}\b(?![-:./]\d)|(?<=curl: )\(\d+\)|\bORA-\d+|\b[45]\d\d(?= [A-Z][a-z]+\b)"
+    r"|\b\d\dP\d\d\b",
     "host": r"(?i:\b(?:host|server at|server on) [\"']?)[\w.-]*\d\b(?:\.[\w.-]*\w)?"
     r"|(?<![\w./-])(?:[a-z][a-z-]*\d{1,2}(?:\.[a-z.-]*[a-z])?|\d+(?:\.\d+){3})(?=:\d{2,5}\b)",
     "url": r"\b[a-z][a-z0-9+]{1,20}://[^\s'\"<>)]*[^\s'\"<>).,:;]",

@@ -10,7 +10,7 @@ from engine.logs import cause_scan
 from engine.logs.frames import Stream
 from engine.logs.store import LogId
 from engine.logs.writer import LogWriter
-from engine.model.runs.cause import Cause
+from engine.model.runs.cause import Cause, cause_in_response
 from engine.model.runs.log_text import mask, plain_line
 from tests.kit.logs import TemporaryLogs
 
@@ -55,9 +55,20 @@ async def test_the_only_error_is_found_in_the_middle(stream, scanned_bytes, monk
         ("connect to db1:5432", "connect to db2:5432", False),
         ("502 Server Error for url", "503 Server Error for url", False),
         ("HTTP 502", "HTTP 404", False),
+        ("42P01: failed", "42P07: failed", False),
         ("exit status 1", "exit status 2", False),
         ("KeyError: 'price'", "KeyError: 'customer'", False),
     ],
 )
 def test_masking_hides_only_what_varies(one, other, is_equal):
     assert (mask(one) == mask(other)) == is_equal
+
+
+def test_the_most_specific_message_of_a_response_is_decoded():
+    body = json.dumps({"error": "Internal Server Error", "message": 'Datei für "März"'})
+    assert cause_in_response("HTTP 500", body, "POST").line == 'HTTP 500: Datei für "März"'
+
+
+async def test_a_warning_that_gives_up_is_a_cause():
+    line = "WARNING no input file for today, aborting"
+    assert await cause_line([("out", "starting"), ("out", line)]) == line

@@ -99,3 +99,29 @@ def test_a_followed_log_is_exact_and_outlives_its_machine(nodes, tmp_path):
     writer.kill()
     for run in runs:
         wait_for(lambda run=run: run.download(lost) == run.copy)
+
+
+def test_a_line_that_successful_runs_also_have_is_not_the_cause(nodes, tmp_path):
+    node = nodes.leader()
+    line = "echo ERROR: no cache; cat input; grep -q orders input"
+
+    def cause(name, text):
+        (tmp_path / "input").write_text(text)
+        run = node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"]
+        listed = f"/api/v1/executions?job_id=default/{name}&status=success,failed"
+        wait_for(lambda: run in str(node.request("GET", listed)))
+        return node.request("GET", f"/api/v1/executions/{run}")["cause_line"]
+
+    worker = WorkerProcess(tmp_path, "w1", node).start()
+    try:
+        for name, options in {"on-node": {}, "on-worker": {"labels": {"pool": "test"}}}.items():
+            command = {"run": line, "directory": str(tmp_path), **options}
+            job = {"name": name, "schedule": "@manually", "retry_policy": {"max_attempts": 1}}
+            dispatch = {"type": "command", "command": command}
+            node.request("POST", "/api/v1/jobs", json=job | {"dispatch": dispatch})
+            assert cause(name, "") == "ERROR: no cache"
+            assert not cause(name, "12 orders")
+            assert cause(name, "the input is empty") == "the input is empty"
+            assert cause(name, "") == "exit status 1"
+    finally:
+        worker.stop()
