@@ -147,7 +147,7 @@ class Eraser:
 
 def _field_of(parent: str, key: object, value: object) -> str:
     """Return the field name that decides how a person's name is erased from a map entry."""
-    if parent == "set_by":  # maps fields to people
+    if parent in ("set_by", "log"):  # they map names to people, or to what a command reported
         return parent
     # The keys of a document are field names. Those of a map of records are chosen by users.
     return str(key) if isinstance(value, str | dict | list | tuple) else ""

@@ -290,12 +290,12 @@ def _erase_column(
 
 
 def _erased(text: str, column: Column, eraser: Eraser) -> str:
+    field = "log" if column.name in ("cause", "outputs") else column.name
     if column.type != "JSON":
-        field = "cause_line" if column.name == "cause" else column.name
         return eraser.person if text == eraser.name else eraser.erase(text, field)
     try:
         value = msgspec.json.decode(text)
-        erased = eraser.erase(value, column.name)
+        erased = eraser.erase(value, field)
     except (msgspec.DecodeError, RecursionError):  # external data that is nested too deeply
         return text
     return text if erased is value else msgspec.json.encode(erased).decode()
