@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
@@ -21,6 +22,7 @@ SCANNED_BYTES_MAX: Final = 64 << 20
 """Of a longer log, this much of the end is searched, and as much again that has standard error."""
 LAST_LINES: Final = 500
 """The lines at the end that are examined even without a keyword."""
+LAST_STDERR_LINES: Final = 20
 DISTINCT_LINES_MAX: Final = 10_000
 _KEYWORDS: Final = [keyword.encode() for keyword in KEYWORDS]
 _DIGITS: Final = b"123456789"  # not 0, so that "0 errors" differs from "3 errors"
@@ -34,16 +36,22 @@ def find_cause_line(log: LogReader) -> CandidateLine | None:
 def find_new_cause_line(
     log: LogReader, successes: Iterable[LogReader], found: CandidateLine
 ) -> CandidateLine | None:
-    """Look for another line if all of the job's recent successes had the one that was found."""
-    usual: set[tuple[str, int]] | None = None
+    """Look for another line if all of the job's recent successes had the one that was found.
+
+    A line that has become twice as frequent counts as new, as when every retry has failed.
+    """
+    usual: dict[str, int] | None = None
     for success in successes:
-        signatures = {*map(signature, _candidates(success))}
-        usual = signatures if usual is None else usual & signatures
-        if signature(found) not in usual:
+        counts = Counter(signature(line.text) for line in _candidates(success))
+        known = counts if usual is None else usual
+        usual = {key: max(counts[key], known[key]) for key in known.keys() & counts.keys()}
+        if signature(found.text) not in usual:
             return found
     if usual is None:
         return found
-    return find_error_line([line for line in _candidates(log) if signature(line) not in usual])
+    lines = [(signature(line.text), line) for line in _candidates(log)]
+    counts = Counter(key for key, _ in lines)
+    return find_error_line([line for key, line in lines if counts[key] >= 2 * usual.get(key, 0)])
 
 
 def _candidates(log: LogReader) -> list[CandidateLine]:
@@ -59,7 +67,9 @@ def _candidates(log: LogReader) -> list[CandidateLine]:
             distinct[key] = _visible(line)
         for key in [*islice(distinct, max(0, len(distinct) - DISTINCT_LINES_MAX))]:
             del distinct[key]
-    last_lines = map(_visible, log.lines(max(1, log.line_count - LAST_LINES)))
+    last_lines = map(
+        _visible, (*_last_stderr_lines(log), *log.lines(max(1, log.line_count - LAST_LINES)))
+    )
     lines = {line.number: line for line in (*distinct.values(), *last_lines)}
     return [
         CandidateLine(
@@ -68,6 +78,18 @@ def _candidates(log: LogReader) -> list[CandidateLine]:
         for number, line in sorted(lines.items())
         if line.stream is not Stream.NOTICE
     ]
+
+
+def _last_stderr_lines(log: LogReader) -> list[Line]:
+    """Return the end of standard error, which much later standard output may follow."""
+    frames = (frame for frame in reversed(log.frames) if _has_stderr(log, frame))
+    blocks = log.blocks_of([*islice(frames, 1)])
+    lines = (line for block in blocks for line in block.lines(range(len(block.split()))))
+    return [line for line in lines if line.stream is Stream.STDERR][-LAST_STDERR_LINES:]
+
+
+def _has_stderr(log: LogReader, frame: Frame) -> bool:
+    return any(mark.stream is Stream.STDERR for mark in log.marks(frame))
 
 
 def _visible(line: Line) -> Line:
@@ -81,7 +103,7 @@ def _scanned_blocks(log: LogReader) -> Iterator[Block]:
     for frame in reversed(log.frames):
         if size >= 2 * SCANNED_BYTES_MAX:
             break
-        if size < SCANNED_BYTES_MAX or any(m.stream is Stream.STDERR for m in log.marks(frame)):
+        if size < SCANNED_BYTES_MAX or _has_stderr(log, frame):
             frames.append(frame)
             size += frame.size
     return log.blocks_of(reversed(frames))

@@ -11,7 +11,8 @@ from app.features.logs.lines import line_document
 from app.features.logs.schemas import NewLine
 from engine.logs.frames import Stream
 from engine.logs.reader import Line, LogReader
-from engine.model.runs.log_text import mask, plain_line
+from engine.model.runs.error_lines import signature
+from engine.model.runs.log_text import plain_line
 
 COMPARED_BYTES_MAX: Final = 64 << 20
 """Of a longer log, half of this is compared at its start, and half at its end."""
@@ -21,7 +22,8 @@ FEW_LINES: Final = 100
 CODES_MAX: Final = 20
 LINE_BYTES_MAX: Final = 500
 _HEX_DIGITS: Final = b"0123456789abcdef"
-_CODE: Final = re.compile(rb"[\w.-]*\d")
+_CODE: Final = re.compile(rb"(?:[A-Za-z]+[ =:]+)?[\w.-]*\d")
+"""A status code with its label, or a host, which masking has left in a line."""
 
 
 class LogComparison:
@@ -93,5 +95,5 @@ class LogComparison:
             if len(self._masked) >= self._cache_max:
                 self.is_partial = True
                 return ""
-            self._masked[text] = mask(plain_line(text.decode(errors="replace")))
+            self._masked[text] = signature(plain_line(text.decode(errors="replace")))
         return self._masked[text]

@@ -81,6 +81,7 @@ _SUMMARY: Final = re.compile(
     re.IGNORECASE,
 )
 _GIVES_UP: Final = re.compile(r"[,;:-] (?:aborting|exiting|giving up)\W*$", re.IGNORECASE)
+_PATH: Final = re.compile(r"/[\w./-]+")
 _COUNT: Final = re.compile(r"(?:^|[:,] )\d+ (?:\w+ ){0,2}(?:rejected|expired|invalid)\b")
 _FAILED_CHILD: Final = re.compile(r"non-zero exit|Command failed|exit(?:ed with)? (?:code|status)")
 _PROGRAM: Final = re.compile(r"(?!(?i:error|fatal))[A-Za-z_./][\w./-]*:")
@@ -133,13 +134,15 @@ def find_error_line(lines: Sequence[CandidateLine]) -> CandidateLine | None:
     return chosen._replace(text=chosen.text.strip())
 
 
-def signature(line: CandidateLine) -> tuple[str, int]:
-    """Return what a line has in common with the same line of another run.
+def signature(line: str) -> str:
+    """Return what a line has in common with the same line of another run, or "" if it is empty.
 
-    The grade tells "0 errors" from "3 errors", which are masked alike.
+    Masking alone would confuse "0 errors" with "3 errors", and errors about different files.
     """
-    text = line.text[:EXAMINED_CHARS_MAX].strip()
-    return mask(text), _grade(CandidateLine(line.number, text))
+    text = line[:EXAMINED_CHARS_MAX].strip()
+    grade = _grade(CandidateLine(0, text))
+    paths = _PATH.findall(re.sub(r"\d", "", text)) if grade >= _Grade.TROUBLE else ()
+    return text and " ".join((mask(text), grade.name, *paths))
 
 
 def _first_of_group(lines: Sequence[CandidateLine], last: CandidateLine) -> CandidateLine:

@@ -23,6 +23,7 @@ BUILT_IN_METRICS: Final = ("duration_ms", "cpu_ms", "peak_memory_bytes")
 NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
 _NUMBER: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)
 _NOT_FINITE: Final = re.compile(r"[+-]?(?:nan|inf|infinity)", re.IGNORECASE | re.ASCII)
+_COMMIT: Final = re.compile(r"[0-9e]{7,}")
 _FORMATTED_NUMBER: Final = re.compile(r"[+-]?\d+(?:(?:,\d{3})+(?:\.\d+)?|,\d+)", re.ASCII)
 
 
@@ -77,7 +78,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
                 is_number = _NUMBER.fullmatch(text) or _NOT_FINITE.fullmatch(text)
                 if is_number and math.isfinite(float(text)):
                     metrics[name] = float(text)
-                elif is_number:
+                elif is_number and not _COMMIT.fullmatch(text):
                     warnings.append(f"{source} is no metric, because its number is not finite")
                 elif _FORMATTED_NUMBER.fullmatch(text):
                     warnings.append(f"{source} is no metric; write the number without commas")

@@ -11,6 +11,7 @@ from engine.logs.frames import Stream
 from engine.logs.store import LogId
 from engine.logs.writer import LogWriter
 from engine.model.runs.cause import Cause, cause_in_response
+from engine.model.runs.error_lines import signature
 from engine.model.runs.log_text import mask, plain_line
 from tests.kit.logs import TemporaryLogs
 
@@ -72,3 +73,12 @@ def test_the_most_specific_message_of_a_response_is_decoded():
 async def test_a_warning_that_gives_up_is_a_cause():
     line = "WARNING no input file for today, aborting"
     assert await cause_line([("out", "starting"), ("out", line)]) == line
+
+
+async def test_the_end_of_standard_error_is_examined_before_much_standard_output():
+    assert await cause_line([("err", "share is gone"), *[("out", "1")] * 2_000]) == "share is gone"
+
+
+def test_errors_about_different_files_are_different_lines():
+    usual, other, dated = (f"cat: {path}: No such file" for path in ("/a/1.csv", "/b", "/a/2.csv"))
+    assert signature(dated) == signature(usual) != signature(other)

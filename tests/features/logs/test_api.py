@@ -151,9 +151,9 @@ async def test_the_disk_limit_deletes_the_oldest_logs_unless_they_are_held(node,
 
 
 async def test_a_new_status_is_found_in_a_large_log(node):
-    calls = [f"call {number}: status 200\n" for number in range(15_000)]
+    calls = [f"call {number}: status 200 in 1200 ms\n" for number in range(15_000)]
     await node.run("".join(calls) + "exit code 0 on db-a\n")
-    calls[7_000] = "call 7000: status 403\n"
+    calls[7_000] = "call 7000: status 403 in 1200 ms\n"
     run = await node.run("".join(calls) + "exit code 0 on db-b\n", fails=True)
     found = (await node.client.get(f"/api/v1/executions/{run}/logs/new-lines")).json()["data"]
     assert ([line["number"] for line in found["lines"]], found["is_partial"]) == (

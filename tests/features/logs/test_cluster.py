@@ -123,5 +123,6 @@ def test_a_line_that_successful_runs_also_have_is_not_the_cause(nodes, tmp_path)
             assert not cause(name, "12 orders")
             assert cause(name, "the input is empty") == "the input is empty"
             assert cause(name, "") == "exit status 1"
+            assert cause(name, "ERROR: no cache\ncleaning up") == "ERROR: no cache"
     finally:
         worker.stop()

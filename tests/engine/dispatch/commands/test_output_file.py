@@ -98,7 +98,7 @@ def test_values_beyond_the_limits_become_warnings():
 
 def test_a_hash_that_looks_like_a_huge_number_stays_an_output():
     report = NO_REPORT.with_output_file("commit=81e4027")
-    assert (report.outputs, report.metrics) == ({"commit": "81e4027"}, {})
+    assert (report.outputs, report.metrics, report.warnings) == ({"commit": "81e4027"}, {}, ())
 
 
 @pytest.mark.parametrize("seed", range(50))
