@@ -22,6 +22,7 @@ from engine.history.readable import Readable
 from engine.history.storage.schema import (
     AUDIT,
     EXECUTIONS,
+    INCIDENTS,
     RESOURCE_VERSIONS,
     STORED,
     Column,
@@ -37,7 +38,7 @@ RECORDS_MAX: Final = 10_000
 COPY_CHARS_MAX: Final = 1 << 20
 """Maximum total size of the redacted copies in one erasure, in characters."""
 PAGE: Final = 2_000
-_RUN_CAUSE: Final = EXECUTIONS, "cause"
+_FAILURE_CAUSES: Final = (EXECUTIONS, "cause"), (INCIDENTS, "cause")
 """In other tables, a column of this name is an identifier."""
 _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
@@ -240,7 +241,7 @@ def erase_rows(
     """
     days: set[str] = set()
     for column in table.columns:
-        is_free_text = column.name not in IDENTIFIERS or (table, column.name) == _RUN_CAUSE
+        is_free_text = column.name not in IDENTIFIERS or (table, column.name) in _FAILURE_CAUSES
         if column.type in ("VARCHAR", "JSON") and is_free_text:
             days |= _erase_column(db, source, column, eraser, index)
     return days

@@ -238,6 +238,10 @@ def erased(state: State, event: PersonErased) -> None:
     for field in dataclasses.fields(state):
         if field.name not in _NOT_ERASED:
             setattr(state, field.name, eraser.erase(getattr(state, field.name)))
+    if state.rules.records_attempt_reports:  # the cause of an incident quotes a log
+        for key, incident in state.incidents.items():
+            cause = eraser.erase(incident.cause, "log")
+            state.incidents[key] = msgspec.structs.replace(incident, cause=cause)
 
 
 def _erase_as_level_3(state: State, name: str, person: str) -> None:

@@ -130,7 +130,7 @@ def test_redacted_copies_must_be_based_on_the_latest_erasure(machine):
     machine.ok(ErasePerson(name="bob", copies=copies, previous=first))
 
 
-@pytest.mark.parametrize("level", [3, 4])
+@pytest.mark.parametrize("level", [3, 4, 6])
 def test_erasure_replaces_the_name_throughout_the_state(machine, level):
     machine.save("exception/default/e", reason="audit")
     person = act(machine, "zelda")
@@ -147,7 +147,7 @@ def test_erasure_replaces_the_name_throughout_the_state(machine, level):
         key="i",
         kind=AlertKind.FAILED,
         title="",
-        cause="",
+        cause="no access for zelda" if level == 6 else "",
         opened_us=1,
         last_us=1,
         by="zelda",
@@ -155,7 +155,7 @@ def test_erasure_replaces_the_name_throughout_the_state(machine, level):
     machine.lead(RecordIncidents, incidents=(incident,))
     machine.actor, machine.level = "bob", level
     assert machine.ok(ErasePerson(name="zelda")) == person
-    assert machine.events()[0].people == (() if level == 4 else None)
+    assert machine.events()[0].people == (() if level >= 4 else None)
     assert machine.view.erased_names() == {person: "zelda"}
     assert b"".join(encode_state(machine.state)).count(b"zelda") == 1
     exception = machine.view.resource("exception/default/e")
