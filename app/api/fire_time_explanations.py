@@ -16,6 +16,7 @@ from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument
+from engine.core.failure_text import with_cause
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import Denial, describe_hold
 from engine.history.queries.fire_times import (
@@ -31,7 +32,6 @@ from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.failure_text import with_cause
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.scheduler.backlog import runs_backlog_serially

@@ -11,7 +11,7 @@ from app.sdk.chronos_client.errors import ApiError, WaitTimeout
 from app.sdk.chronos_client.waiting import has_finished
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

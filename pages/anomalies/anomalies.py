@@ -36,7 +36,7 @@ from app.console.widgets.comments import comments
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, list_and_details
 from engine.core.english import counted
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 from pages.anomalies import feedback
 from pages.anomalies.charts import DETECTOR, detector_chart, detector_choice, hours_chart
 from pages.anomalies.feedback import CHOSEN

@@ -30,7 +30,7 @@ from app.console.widgets.layout import header
 from app.console.widgets.live import live, showing_errors
 from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 from pages.executions.rerun import redrive_options, rerun_dialog
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import RunFilter
 from engine.core.english import counted
-from engine.model.runs.failure_text import beyond_error
+from engine.core.failure_text import beyond_error
 from pages.executions.rerun import rerun_dialog, rerun_obstacle
 
 if TYPE_CHECKING:

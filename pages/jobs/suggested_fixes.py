@@ -13,7 +13,7 @@ from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 from pages.jobs.plans import confirm_plan
 
 if TYPE_CHECKING:

@@ -109,6 +109,8 @@ monitoring/reports:
   replace: {EXECUTION: $(last 'exe_\w+')}
 monitoring/run-history:
   setup: job default/nightly-backup
+monitoring/run-logs:
+  setup: job default/backup && run default/backup
 monitoring/search:
   settings: {search: {model: ""}}
 monitoring/sql:

@@ -115,7 +115,8 @@ class PageNode:
     ) -> str:
         """Run a job to its end, and return the ID of the run."""
         run = self.start_run(job)
-        self.door.finish(run, outcome, response)
+        is_explained = response and outcome is AttemptOutcome.FAILED
+        self.door.finish(run, outcome, response, error="HTTP 500" if is_explained else "")
         self.wait_for_history()
         return run
 

@@ -602,7 +602,12 @@ class Referee:
                 )
         view = nodes[0].replica.view
         ensure({run.id for run in view.open_executions()} == set(self.runs), "other runs are open")
-        ensure({job.id: job for job in view.jobs()} == self.jobs, "the state has other jobs")
+        # No event announces that an upgrade has marked the jobs of the earlier release.
+        stored, expected = (
+            {job.id: replace(job, upgraded_from=None, upgraded_version=0) for job in jobs}
+            for jobs in (view.jobs(), self.jobs.values())
+        )
+        ensure(stored == expected, "the state has other jobs")
 
 
 def _of_schedule(execution: Execution) -> bool:

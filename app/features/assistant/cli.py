@@ -17,7 +17,7 @@ from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
 from app.sdk.chronos_client.course import data_of
 from engine.core.english import counted
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

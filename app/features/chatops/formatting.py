@@ -8,8 +8,8 @@ from typing import Any, Final
 from analytics.charts.units import duration
 from app.features.chatops.registry import ChatContext
 from app.features.chatops.replies import ChatTime, Line, Link
+from engine.core.failure_text import failure_text
 from engine.model.jobs.job import Job
-from engine.model.runs.failure_text import failure_text
 
 REASON_LENGTH_MAX: Final = 200
 

@@ -20,8 +20,8 @@ from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import (
     Drift,
-    JobMetrics,
     JobStatistics,
+    MetricHistories,
     MetricSummary,
     Summary,
     WeekHour,
@@ -64,7 +64,7 @@ async def list_job_metrics(
     since: Since = None,
     until: Until = None,
     runs: Annotated[int, Query(ge=1, le=LATEST_RUNS, description="Values of each metric.")] = 50,
-) -> Reply[JobMetrics]:
+) -> Reply[MetricHistories]:
     """List a job's metrics, CPU time and peak memory, each with a summary and its latest values."""
     services = services_of(request)
     job, ended = find_job(services, ref), _period(since, until)

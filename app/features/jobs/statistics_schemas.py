@@ -86,7 +86,7 @@ class MetricSummary(ResponseModel):
     """The latest values, newest first."""
 
 
-class JobMetrics(ResponseModel):
+class MetricHistories(ResponseModel):
     """The metrics of a job's runs, followed by their CPU time and peak memory."""
 
     metrics: list[MetricSummary]

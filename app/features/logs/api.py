@@ -18,7 +18,7 @@ from starlette.responses import Response, StreamingResponse
 
 from app.api.deps import Cursor, confirm_read, instant, services_of, timeout_us
 from app.api.envelope import errors
-from app.api.job_lookup import find_job_id
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import find_execution, page_of_runs
@@ -263,7 +263,7 @@ async def search_job_logs(
     services, search = services_of(request), await run_in_threadpool(Pattern, pattern)
     page = await page_of_runs(
         services,
-        job_id=await find_job_id(services, ref),
+        job_id=find_job(services, ref).id,
         statuses=["running", "pending", "success", "failed", "cancelled", "unknown"],
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,

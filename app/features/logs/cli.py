@@ -15,7 +15,7 @@ from app.cli.times import TIME
 from app.sdk.chronos_client.errors import NotFound
 from app.sdk.chronos_client.values import job_ref
 from app.sdk.chronos_client.waiting import OPEN, wait_until
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient

@@ -12,6 +12,7 @@ from app.features.notifications.alerts import (
     job_alert,
     name_of,
 )
+from engine.core.failure_text import with_cause
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name, uses_shared_server
 from engine.model.incident import AlertKind
@@ -20,7 +21,6 @@ from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.cause import Cause
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Trigger
-from engine.model.runs.failure_text import with_cause
 from engine.model.runs.outcome import Outcome, outcome_of, reason_of
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step

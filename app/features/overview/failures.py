@@ -9,12 +9,12 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from engine.core.clock import DAY_US, rfc3339
+from engine.core.failure_text import beyond_error
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.health import Health
 from engine.model.runs.execution import Status
-from engine.model.runs.failure_text import beyond_error
 from engine.model.runs.log_text import mask
 
 if TYPE_CHECKING:

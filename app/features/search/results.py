@@ -23,12 +23,12 @@ from app.features.search.library import LibraryEntry, LibraryIndex
 from app.features.search.words import STOP_WORDS, WHOLE, query_words, score, significant_words
 from app.features.templates.marketplace import BUILT_IN
 from engine.core.clock import from_datetime
+from engine.core.failure_text import failure_text
 from engine.core.ids import Instant, JobId
 from engine.guard.access import Access
 from engine.history.queries.history import Queries
 from engine.model.jobs.health import Health
 from engine.model.jobs.job import Document, Job
-from engine.model.runs.failure_text import failure_text
 from engine.state.view import View
 
 SCORE_MIN: Final = 0.15

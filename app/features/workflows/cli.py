@@ -19,7 +19,7 @@ from app.cli.times import TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
 from app.client.errors import Unreachable
-from engine.model.runs.failure_text import failure_text
+from engine.core.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient

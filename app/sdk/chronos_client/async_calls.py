@@ -2227,7 +2227,7 @@ class AsyncJobs(AsyncAsking):
         since: str | None = None,
         until: str | None = None,
         runs: int | None = None,
-    ) -> types.JobMetrics:
+    ) -> types.MetricHistories:
         """List a job's metrics, CPU time and peak memory, each with a summary and its latest
         values.
 
@@ -2236,7 +2236,7 @@ class AsyncJobs(AsyncAsking):
             until: Only runs that ended before this time (RFC 3339).
             runs: Values of each metric.
         """
-        result: types.JobMetrics = await self._asks(
+        result: types.MetricHistories = await self._asks(
             "GET",
             f"/api/v1/jobs/{job_ref(ref)}/metrics",
             {"since": since, "until": until, "runs": runs},

@@ -2197,7 +2197,7 @@ class Jobs(Asking):
         since: str | None = None,
         until: str | None = None,
         runs: int | None = None,
-    ) -> types.JobMetrics:
+    ) -> types.MetricHistories:
         """List a job's metrics, CPU time and peak memory, each with a summary and its latest
         values.
 
@@ -2206,7 +2206,7 @@ class Jobs(Asking):
             until: Only runs that ended before this time (RFC 3339).
             runs: Values of each metric.
         """
-        result: types.JobMetrics = self._asks(
+        result: types.MetricHistories = self._asks(
             "GET",
             f"/api/v1/jobs/{job_ref(ref)}/metrics",
             {"since": since, "until": until, "runs": runs},

@@ -4693,12 +4693,6 @@ class JobForecast(TypedDict):
     runs: list[ForecastPoint]
 
 
-class JobMetrics(TypedDict):
-    """The metrics of a job's runs, followed by their CPU time and peak memory."""
-
-    metrics: list[MetricSummary]
-
-
 class JobOptions(TypedDict):
     """The optional fields of a job, other than its name, schedule and target."""
 
@@ -5529,6 +5523,12 @@ class MarkDoneRequest(TypedDict):
 
     note: str
     """Why the run is done. The audit log records it."""
+
+
+class MetricHistories(TypedDict):
+    """The metrics of a job's runs, followed by their CPU time and peak memory."""
+
+    metrics: list[MetricSummary]
 
 
 class MetricSummary(TypedDict):

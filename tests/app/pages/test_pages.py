@@ -149,7 +149,7 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     assert "in other states" in texts(app)
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
-    assert "muted" in table_of(app, "findings").texts("Longest-lasting first")[0]
+    assert "muted" in table_of(app, "findings").texts("Most harmful first")[0]
     node.client.findings.judge("fin_1", "reopen")
 
 

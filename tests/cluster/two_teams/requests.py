@@ -35,6 +35,7 @@ def reads(team: Team) -> Iterator[tuple[Route, list[Request]]]:
         "job": team.ids["job"],
         "job_id": team.ids["job"],
         "q": "canary",
+        "pattern": "canary",
         "about": f"job/{team.ids['job']}",
         "target": team.server.url.removeprefix("http://"),
         "other": team.ids["capture"],

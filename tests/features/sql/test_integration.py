@@ -64,7 +64,8 @@ def client(node: Node) -> Iterator[ApiClient]:
         yield client
 
 
-@pytest.mark.parametrize("name", sorted(built_in_names()))
+# This history has no metrics. The tests of anomalies run `changed-metrics` on one that does.
+@pytest.mark.parametrize("name", sorted({*built_in_names()} - {"changed-metrics"}))
 def test_a_built_in_query_returns_rows_for_the_demo_history(client: ApiClient, name: str) -> None:
     days = {"hours": 2160} if name == "failures-last-night" else {}
 

@@ -118,6 +118,8 @@ class Machine:
         options = [word for variable in variables.items() for word in ("--setenv", *variable)]
         self._set_clock(minute - timedelta(seconds=1))
         command = self._isolated(*options, "--unshare-net", "--as-pid-1", "/opt/cron", "-f")
+        # A shell that starts the tests in the background makes them ignore some signals.
+        command = ["env", "--default-signal", *command]
         with subprocess.Popen(command, env={}, umask=0o022) as process:
             try:
                 wait_for(lambda: _is_cron_idle(process), what="cron has started")
