@@ -35,7 +35,7 @@ _OPTIONS: Final[dict[int, int]] = {
 
 
 class Stream(IntEnum):
-    """Who wrote a part of a log. A notice is from Chronos."""
+    """The source of a part of a log. A notice is from Chronos."""
 
     STDOUT = 1
     STDERR = 2
@@ -51,7 +51,7 @@ class Mark(NamedTuple):
 
 
 class Frame(NamedTuple):
-    """Where a frame is. `position` refers to the file, and `offset` to the log's text."""
+    """The location of a frame. `position` refers to the file, and `offset` to the log's text."""
 
     position: int
     marks_bytes: int

@@ -51,7 +51,7 @@ class LogWriter:
 
     @property
     def backlog(self) -> asyncio.Future[None] | None:
-        """What a source should wait for before it reads on, if the disk is behind."""
+        """The write that a source should await before it reads on, if the disk is behind."""
         while self._queued and self._queued[0].done():
             self._queued.popleft()
         return self._queued[0] if len(self._queued) >= QUEUED_FRAMES_MAX else None

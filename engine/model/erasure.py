@@ -20,7 +20,7 @@ PEOPLE: Final = frozenset({"by", "actor", "initiator", "owner", "approvers", "me
 PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
 """Free-text fields, in which an erased name is replaced wherever it is a whole word."""
 LOG_TEXT: Final = frozenset({"log", "cause_line", "warnings"})
-"""What commands have printed. There, the name is also replaced in paths, addresses and colour."""
+"""Fields with the output of commands. There, the name is also replaced in paths and addresses."""
 DEFINITIONS: Final = frozenset({"config", "body"})
 """Fields with documents that can be applied again.
 

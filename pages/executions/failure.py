@@ -1,4 +1,4 @@
-"""What explains a failed run: its cause, and the lines that successful runs did not have."""
+"""Shows a failed run's cause, and the lines that successful runs did not have."""
 
 from __future__ import annotations
 

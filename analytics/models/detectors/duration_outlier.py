@@ -104,7 +104,7 @@ class DurationOutlier:
 
 
 class _Range(NamedTuple):
-    """What is usual for each run, on a log scale.
+    """The usual range of each run, on a log scale.
 
     Attributes:
         least, most: the usual values at the run's calendar position.

@@ -28,7 +28,7 @@ class Finding(ResponseModel):
     title: str
     explanation: str
     type: NotRequired[Annotated[AnomalyType, Field(default="outlier")]]
-    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs,
+    """The type: a lasting slowdown or speedup, failures, irregular gaps between runs,
     single outliers, or a metric.
     """
     metric: NotRequired[Annotated[str, Field(default="")]]

@@ -33,7 +33,7 @@ T = TypeVar("T")
 
 
 class PeerCopy(msgspec.Struct, frozen=True):
-    """What another node has of a log, and the piece that was requested."""
+    """The state of another node's copy of a log, and the piece that was requested."""
 
     is_finished: bool
     size: int

@@ -24,7 +24,7 @@ class LogStatus(ResponseModel):
     response of an attempt that has no log.
     """
     notice: str
-    """What is missing and why, if anything."""
+    """An explanation of any missing part."""
     size_bytes: int
 
 
@@ -69,7 +69,7 @@ class NewLine(LogLine):
 
 
 class NewLines(LogStatus):
-    """What a log has that the job's recent successful runs did not."""
+    """The lines of a log that the job's recent successful runs did not have."""
 
     compared_with: list[str]
     """The IDs of those runs. Without any, no line counts as new."""

@@ -30,7 +30,7 @@ class FailingJob(ResponseModel):
     reason: str
     """The error of that run."""
     error_line: str
-    """What that run's `cause_line` adds to its error, if anything."""
+    """The part of that run's `cause_line` that its error lacks, if any."""
     cause: NotRequired[str]
     """The cause of that run, with what varies masked."""
 

@@ -3644,7 +3644,7 @@ class FailingJob(TypedDict):
     reason: str
     """The error of that run."""
     error_line: str
-    """What that run's `cause_line` adds to its error, if anything."""
+    """The part of that run's `cause_line` that its error lacks, if any."""
     cause: NotRequired[str]
     """The cause of that run, with what varies masked."""
 
@@ -3726,8 +3726,8 @@ class Finding(TypedDict):
     title: str
     explanation: str
     type: NotRequired[Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]]
-    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs,
-    single outliers, or a metric.
+    """The type: a lasting slowdown or speedup, failures, irregular gaps between runs, single
+    outliers, or a metric.
     """
     metric: NotRequired[str]
     """The unusual metric, such as `rows`, `cpu_ms` or `peak_memory_bytes`. Otherwise empty."""
@@ -5377,7 +5377,7 @@ class LogBytes(TypedDict):
     response of an attempt that has no log.
     """
     notice: str
-    """What is missing and why, if anything."""
+    """An explanation of any missing part."""
     size_bytes: int
     data: str
     """The bytes in Base64."""
@@ -5414,7 +5414,7 @@ class LogLines(TypedDict):
     response of an attempt that has no log.
     """
     notice: str
-    """What is missing and why, if anything."""
+    """An explanation of any missing part."""
     size_bytes: int
     line_count: int
     lines: list[LogLine]
@@ -5896,7 +5896,7 @@ class NewLine(TypedDict):
 
 
 class NewLines(TypedDict):
-    """What a log has that the job's recent successful runs did not."""
+    """The lines of a log that the job's recent successful runs did not have."""
 
     attempt: int
     """The attempt that wrote the log. 0 if none has begun."""
@@ -5909,7 +5909,7 @@ class NewLines(TypedDict):
     response of an attempt that has no log.
     """
     notice: str
-    """What is missing and why, if anything."""
+    """An explanation of any missing part."""
     size_bytes: int
     compared_with: list[str]
     """The IDs of those runs. Without any, no line counts as new."""

@@ -213,7 +213,7 @@ lack the marker, because they may have specified a policy.
 
 
 class MetricSource(Value, frozen=True, kw_only=True):
-    """Where a job's metric comes from: a CEL expression over the response, or else a pattern."""
+    """The source of a job's metric: a CEL expression over the response, or else a pattern."""
 
     name: str
     expression: str = ""

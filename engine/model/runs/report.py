@@ -1,4 +1,4 @@
-"""What an attempt did, beyond its outcome: its log, its numbers, its outputs and its warnings."""
+"""The report of an attempt: its log, its numbers, its outputs and its warnings."""
 
 from __future__ import annotations
 

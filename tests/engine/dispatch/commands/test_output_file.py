@@ -1,4 +1,4 @@
-"""What a command reports besides its exit status: values, warnings, CPU time and memory."""
+"""The values, warnings, CPU time and memory that a command reports."""
 
 import os
 import random
