@@ -48,6 +48,7 @@ class Kubelet:
         self.processes: dict[tuple[str, str], Process] = {}
         """The containers that are running, by the names of their pod and of themselves."""
         self._calls = asyncio.Semaphore(8)
+        self._spawning = asyncio.Lock()
         self._loop = Loop()
         self._logs = LogServer(certificate)
         self.port = self._logs.server_port
@@ -66,6 +67,7 @@ class Kubelet:
         self._loop.start(self._live())
 
     def stop(self) -> None:
+        self._loop.run(self._spawning.acquire())  # a spawn that is cancelled leaks its pipe
         self._loop.close()
         self._logs.shutdown()
         self._logs.server_close()
@@ -144,14 +146,15 @@ class Kubelet:
         """Run a container until it exits or `stop` has terminated it, and return its exit code."""
         key = pod["metadata"]["name"], container["name"]
         variables = {entry["name"]: entry.get("value", "") for entry in container.get("env", ())}
-        process = self.processes[key] = await asyncio.create_subprocess_exec(
-            *container.get("command", ()),
-            *container.get("args", ()),
-            env={"PATH": "/usr/bin:/bin", **variables},
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.STDOUT,
-            start_new_session=True,
-        )
+        async with self._spawning:
+            process = self.processes[key] = await asyncio.create_subprocess_exec(
+                *container.get("command", ()),
+                *container.get("args", ()),
+                env={"PATH": "/usr/bin:/bin", **variables},
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.STDOUT,
+                start_new_session=True,
+            )
         if container is pod["spec"]["containers"][0]:
             self.began.append(variables)
 
