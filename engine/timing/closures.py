@@ -279,6 +279,22 @@ class CalendarSchedule:
                 total += sum(self.schedule.next_after(fire - 1) != fire for fire in moved)
         return total
 
+    def original_time(self, fire: Instant) -> Instant:
+        """Return the time that a fire time was moved from: of several, the nearest."""
+        if self.rule is ClosedRule.SKIP or self.schedule.next_after(fire - 1) == fire:
+            return fire
+        if fire in self._exits(fire - 1, fire):
+            is_later = self.rule is ClosedRule.NEXT
+            step = self.schedule.last_before if is_later else self.schedule.next_after
+            original = step(fire)
+            while original is not None and abs(original - fire) <= _TOTAL_MOVE_US_MAX:
+                if self._final_position(original) == fire:
+                    return original
+                original = step(original)
+        low, high = (highest_wall(self.zone, at) + 1 for at in (fire - 1, fire))
+        originals = (original for original, _ in self._day_moves(low, high))
+        return min(originals, key=lambda original: abs(original - fire), default=fire)
+
     # ---- fires outside closures -----------------------------------------------------------------
 
     def _free_after(self, instant: Instant, reach: int) -> Instant | None:
@@ -350,7 +366,10 @@ class CalendarSchedule:
 
     def _arrivals(self, low: int, high: int) -> set[int]:
         """Return the wall-clock times in [low, high) of fire times moved off closed days."""
-        walls: set[int] = set()
+        return {wall for _, wall in self._day_moves(low, high)}
+
+    def _day_moves(self, low: int, high: int) -> Iterator[tuple[Instant, int]]:
+        """Yield the fire times of closed days with their new wall-clock times in [low, high)."""
         for day in range(low // DAY_US, (high - 1) // DAY_US + 1):
             if not self._is_target(day) or self._is_target(day - self._direction):
                 continue
@@ -360,9 +379,8 @@ class CalendarSchedule:
                 for opening, closing, offset in periods_showing(
                     self.zone, first - shift, last - shift
                 ):
-                    fires = self.schedule.between(opening - 1, closing - 1)
-                    walls.update(fire + offset + shift for fire in fires)
-        return walls
+                    for fire in self.schedule.between(opening - 1, closing - 1):
+                        yield fire, fire + offset + shift
 
     def _run(self, day: int) -> Iterator[int]:
         """Yield the closed days whose fire times are moved to the open day `day`."""

@@ -127,6 +127,12 @@ class AlternatingSchedule:
             return 0
         return self.move.old.count(start, end) + self._lead(end) - self._lead(start)
 
+    def old_time(self, fire: Instant) -> Instant:
+        """Return the time that a fire time has in the old schedule."""
+        old = self.move.old
+        nearest = old.last_before(fire + 1) if self.move.is_later else old.next_after(fire - 1)
+        return nearest if nearest is not None and self._time_of(nearest) == fire else fire
+
     def _lead(self, instant: Instant) -> int:
         """Return by how many fire times this schedule is ahead of the old one: 1, 0 or -1."""
         last, following = self.move.old.last_before(instant + 1), self.move.old.next_after(instant)

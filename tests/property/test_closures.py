@@ -248,3 +248,16 @@ def test_merged_closures_equal_the_union_of_their_parts(
         assert closures.first_closed(day) == next(d for d in following if closures.closes(d))
         earlier = [other for other in reversed(days) if other <= day]
         assert closures.last_open(day) == next(d for d in earlier if not closures.closes(d))
+
+
+@given(observed(MOVED))
+def test_the_original_time_is_the_nearest_of_those_that_merged(
+    placed: tuple[CalendarSchedule, int],
+) -> None:
+    observing, now = placed
+    assume(observing.schedule.count(now - AROUND_US, now + AROUND_US) < 1_000)
+    reference, merged = ReferenceCalendar(observing), {}
+    for original in observing.schedule.between(now - AROUND_US, now + AROUND_US):
+        merged.setdefault(reference.moved(original), []).append(original)
+    for fire in observing.between(now - 5 * DAY_US, now + 5 * DAY_US):
+        assert observing.original_time(fire) == min(merged[fire], key=lambda at: abs(at - fire))

@@ -22,7 +22,7 @@ from engine.state.messages.executions import Begin, StartExecutions
 from engine.state.pause_index import pauses_for
 from engine.state.view.regions import RegionView
 from engine.state.view.runs import RunView
-from engine.timing.closures import Closures
+from engine.timing.closures import ClosedRule, Closures
 from engine.timing.schedule import Schedule, excluding_spans
 
 if TYPE_CHECKING:
@@ -77,6 +77,18 @@ class ScheduleView(RegionView, RunView):
     def fires(self, job: Job) -> Schedule:
         """Return a job's effective schedule, including the effect of its calendar."""
         return self.fires_of(job.spec, job.id)
+
+    def original_time(self, job: Job, fire_us: Instant) -> Instant:
+        """Return the time that a job's fire time had before a calendar or a trial moved it.
+
+        If several times merged into it, this is the nearest, which may be the fire time itself.
+        """
+        is_unmoved = job.spec.on_closed is ClosedRule.SKIP and not job.past
+        if is_unmoved and job.id not in self._state.canaries:
+            return fire_us
+        from engine.timing.originals import original_time  # few jobs get here
+
+        return original_time(self.fires(job), fire_us)
 
     def fires_of(self, spec: JobSpec, key: str, closures: Closures | None = None) -> Schedule:
         """Return the effective schedule of a job spec. A missing calendar has no effect.

@@ -40,7 +40,8 @@ UNFILTERED_MEMBERS = frozenset(
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
         *("identity", "identities", "rules"),
-        *("handover", "move_to"),  # like `fires_of`, for a job that the caller has already found
+        # Like `fires_of`, for a job that the caller has already found:
+        *("handover", "move_to", "original_time"),
         *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
         *("members", "roster", "voter_count"),
         "erased_at",

@@ -10,6 +10,7 @@ import pytest
 from engine.core.clock import DAY_US, HOUR_US
 from engine.timing.local_days import day_at
 from engine.timing.moves import AlternatingSchedule, SplicedSchedule, find_move, switch_time
+from engine.timing.originals import original_time
 from engine.timing.parse import Timing
 from engine.timing.zones import find_zone
 
@@ -35,6 +36,8 @@ def test_an_alternating_schedule_agrees_with_its_list_of_fire_times(old, new, da
     fires, chance = schedule.between(NOW, NOW + 30 * DAY_US), random.Random(0)
     days = Counter(day_at(find_zone(ZONE), fire) for fire in fires)
     assert set(list(days.values())[1:-1]) == {daily}
+    originals = [original_time(schedule, fire) for fire in fires]
+    assert fires != originals == schedule.move.old.between(originals[0] - 1, originals[-1])
     for _ in range(200):
         start, end = sorted(
             chance.choice(fires[1:-1]) + chance.choice((-HOUR_US, -1, 0, 1)) for _ in "ab"
