@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.writes.level import ClusterLevel
 from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError
@@ -130,7 +130,7 @@ class Executions:
 
         Args:
             checkpoint: the finished run, and the work that is not repeated.
-            overrides: the inputs that the caller changes.
+            overrides: the inputs that change. One that is UNSET gets its default again.
             planned_at: the `repair_position` before the history was read for the checkpoint.
             force: whether to resume a run that was resumed before.
             actor: the caller.
@@ -146,14 +146,32 @@ class Executions:
                 marking = MarkStep(job_id=job.id, run=checkpoint.run, node=node, mark=mark)
                 self._proposer.check(marking, actor)
                 check_mark(self._view, job, node, actor)
-        inputs = await self._stored_inputs(job, overrides or {})
-        command = structs.replace(command, inputs=inputs, planned_at=planned_at)
+        command = await self._with_overrides(job, command, overrides or {})
+        command = structs.replace(command, planned_at=planned_at)
         needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
         if self._level.rules.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:
             command = structs.replace(command, kept=checkpoint.steps)
         return await self._start(command, actor, request_id)
+
+    async def check_restart(self, run: str, overrides: Mapping[str, Any], *, actor: str) -> None:
+        """Check the caller's permissions and inputs as `restart` does, without starting a run."""
+        job, command = await self._repeat(run, "preview")
+        command = await self._with_overrides(job, command, overrides)
+        self._proposer.check(command, actor)
+        await asyncio.to_thread(self._request, job, command)
+
+    async def _with_overrides(
+        self, job: Job, command: TriggerJob, overrides: Mapping[str, Any]
+    ) -> TriggerJob:
+        assert command.repeats is not None
+        given = {name: value for name, value in overrides.items() if value is not UNSET}
+        earlier = command.repeats.inputs
+        kept = {name: earlier[name] for name in earlier if overrides.get(name) is not UNSET}
+        context = structs.replace(command.repeats, inputs=kept)
+        inputs = await self._stored_inputs(job, given)
+        return structs.replace(command, repeats=context, inputs=inputs)
 
     async def answer_step(
         self, run: str, node: str, *, is_approved: bool, note: str, actor: str, request_id: str

@@ -92,6 +92,6 @@ def known_job(view: View, ref: str, actor: str = "") -> Job:
         raise Refused("NOT_FOUND", f"there is no job {ref}")
     if is_step(job.id):
         reason = f"{job.name} is a step of a workflow"
-        hint = "edit the workflow, or resume its run with chronosctl workflow restart"
+        hint = "edit the workflow, or resume its run with chronosctl workflow resume"
         raise Refused("CONFLICT", reason, (Problem("id", reason, hint),))
     return job

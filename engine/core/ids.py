@@ -51,6 +51,11 @@ def requested_execution_id(job: JobId, request_id: RequestId) -> ExecutionId:
     return "exe_" + _digest("request", job, request_id)
 
 
+def work_id(work: str) -> str:
+    """Return the ID that all runs of a piece of work share. It is safe as a file name."""
+    return "work_" + _digest("work", work)
+
+
 def event_mark(trigger: str, since: Instant, source: str, event_id: str) -> int:
     """Return a hash that identifies an event for a trigger created at `since`.
 

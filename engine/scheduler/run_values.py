@@ -13,7 +13,7 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import ExecutionId, Instant
+from engine.core.ids import ExecutionId, Instant, work_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import Job
@@ -37,6 +37,7 @@ def variables_of(
     zone = find_zone(context.timezone or job.spec.timezone)
     facts: dict[str, Any] = {
         "id": run,
+        "work_id": work_id(context.work),
         "scheduled_time": rfc3339(context.fire_us),
         "date": _local_date(zone, context.fire_us),
     }

@@ -11,6 +11,8 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
+import msgspec
+
 from engine.core import limits
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Concurrency, JobSpec, Target
@@ -118,6 +120,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "a report that is sent to a channel, or made of saved queries"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
+    if (spec.has_expressions or spec.is_workflow) and b"run.work_id" in msgspec.json.encode(spec):
+        requirements.append((6, "run.work_id in an expression"))
     if any(part.webhook.whole_response is not None for part in spec.parts):
         requirements.append((6, "webhook.whole_response of a job"))
     if spec.concurrency is Concurrency.QUEUE:

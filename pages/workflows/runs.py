@@ -14,13 +14,13 @@ from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
-from app.console.widgets.run_inputs import changed_inputs
 from engine.model.runs.log_text import plain_lines
 from engine.model.workflows.workflow_document import as_workflow
 from pages.executions.failure import show_cause
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
 from pages.workflows.editor import PAGE, edit_step_link
+from pages.workflows.resume import resume_button
 from pages.workflows.states import (
     COLORS,
     FAILED,
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
 
 LOG_LINES_SHOWN: Final = 12
 LOG_CHARS_SHOWN: Final = 1_000
-_RESUME: Final = "A new run repeats the steps that failed or were undone, and those after them."
-_FORCE: Final = "Needed if an `at_most_once` step may already have taken effect."
 
 
 def workflow_run(console: Console, workflow: types.Workflow, identity: str) -> None:
@@ -265,44 +263,11 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
             )
         return
     if _is_resumable_once_ended(run) and console.may("execution:replay", run["namespace"]):
-        _resume_button(console, workflow, run)
+        resume_button(console, workflow, run)
 
 
 def _is_resumable_once_ended(run: types.WorkflowRun) -> bool:
     return run["status"] != "success" and not run.get("resumed_as")
-
-
-def _resume_button(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
-    ref, identity = workflow["id"], run["id"]
-    has_failed_step = any(state["status"] == "failed" for state in run["node_states"].values())
-    label = "Resume from failed step" if has_failed_step else "Resume run"
-    with st.popover(label, icon=":material/replay:", type="primary"):
-        st.markdown(_RESUME)
-        st.markdown(
-            f"It uses the current version of the workflow, **version {workflow['version']}**."
-        )
-        inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
-        force = st.checkbox(
-            "Force, even if this repeats work", key=f"force_{identity}", help=_FORCE
-        )
-        if not st.button(
-            "Resume now",
-            type="primary",
-            key=subject_key("resume_run", identity, workflow["version"]),
-        ):
-            return
-    request: types.Restart = {"inputs": inputs}
-    if force:  # older nodes reject the field
-        request["force"] = True
-    fresh = console.carry_out(
-        f"restart_{identity}_{hash(str(inputs))}_{force}",
-        lambda key: console.client.workflows.restart_run(
-            ref, identity, request, idempotency_key=key
-        ),
-        "Resumed",
-    )
-    if fresh is not None:
-        console.go(PAGE, id=ref, run=fresh["id"])
 
 
 def _submit(console: Console, name: str, action: Callable[[str], types.WorkflowRun]) -> None:

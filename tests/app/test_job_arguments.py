@@ -61,6 +61,7 @@ COMMAND_ARGUMENTS = {
     "workflow cancel": "$workflow exe_none",
     "workflow mark-done": "$workflow exe_none sign --note done",
     "workflow reject": "$workflow exe_none sign",
+    "workflow resume": "$workflow exe_none",
     "workflow restart": "$workflow exe_none",
     "workflow run": "$new_workflow",
     "workflow skip": "$workflow exe_none sign --note no",

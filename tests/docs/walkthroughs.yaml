@@ -200,12 +200,12 @@ scheduling/workflows:
     ", approvers: [ann]": ""
   before:
     workflow approve: eventually 'sign +waiting' chronosctl workflow status nightly-load
-    workflow restart nightly-load RUN --from: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
+    workflow resume nightly-load RUN --from: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
     workflow mark-done: |
       eventually 'sign +waiting' chronosctl workflow status nightly-load
       chronosctl workflow approve nightly-load $(last '^exe_\w+') sign
       eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
-    workflow restart: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
+    workflow resume: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
 
 security/audit-log:
   setup: job shop/export

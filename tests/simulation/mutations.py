@@ -21,7 +21,7 @@ from unittest import mock
 from msgspec.structs import replace
 
 from app.features.notifications import collector, planning, routing
-from app.features.workflows import resume
+from app.features.workflows import past_work, resume, reuse
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
 from engine.federation import handoff, peer, region_choice, reports, turns
@@ -335,11 +335,11 @@ def _resume_without(field: str) -> Patch:
 
 
 def _compensated_steps_reused(stack: contextlib.ExitStack) -> None:
-    _swap(stack, resume.PastWork, "had_effect", lambda *_: False)
+    _swap(stack, past_work.PastWork, "had_effect", lambda *_: False)
 
 
 def _ambiguous_steps_resumed(stack: contextlib.ExitStack) -> None:
-    _swap(stack, resume.ResumePlanner, "_ambiguous_ends", lambda *_: [])
+    _swap(stack, resume.StepRisks, "of_ambiguous_ends", lambda *_: [])
 
 
 _RARELY_FOUND = ("deadlock", "wait-alarm", "unannounced", "recall", "compensated", "ambiguous")
@@ -376,7 +376,16 @@ def _backfills_ignore_repairs(stack: contextlib.ExitStack) -> None:
 
 
 def _resumes_ignore_repairs(stack: contextlib.ExitStack) -> None:
-    _swap(stack, resume.PastWork, "add_repair", lambda *_: None)
+    _swap(stack, past_work.PastWork, "add_repair", lambda *_: None)
+
+
+def _edit(name: str, what: str, owner: Any, check: str, sign: str) -> Mutant:
+    """Return a mutant in which one of a resume's checks never finds anything."""
+
+    def patch(stack: contextlib.ExitStack) -> None:
+        _swap(stack, owner, check, lambda *_: "")
+
+    return Mutant(name, what, patch, "edits", (f"Broken: {sign}",))
 
 
 def _deletion_hides_losses(stack: contextlib.ExitStack) -> None:
@@ -485,6 +494,10 @@ MUTANTS = (
     _repair("self-delete", "a failed job deletes itself silently", _failed_jobs_vanish, "loss"),
     _repair("deleted", "a deleted job's loss is not reported", _deletion_hides_losses, "loss"),
     _repair("pause", "waiting runs start during a pause", _waiting_runs_ignore_pauses, "pause"),
+    _edit("inserted", "a resume ignores new edges", reuse, "structure_change", "stale"),
+    _edit("values", "a resume ignores changed values", reuse, "changed_value", "stale"),
+    _edit("defaults", "computed defaults stay", resume, "default_reads_change", "stale"),
+    _edit("renamed", "a renamed step pays again", resume.StepRisks, "of_removed_steps", "consent"),
     Mutant("fsync", "a flush does nothing", _no_flush, "raft"),
     Mutant("early-ack", "entries are acknowledged before the flush", _early_ack, "raft"),
     Mutant("vote", "term and vote are not written down", _forgotten_vote, "raft", costly=True),

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.simulation import handoffs, merging, owning, placing, world
+from tests.simulation import handoffs, merging, owning, placing, workflow_edits, world
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
 from tests.simulation.raft_sim.membership import ChangingWorld
@@ -41,6 +41,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "cluster": world.broken_by,
     "mixes": mixes.broken_by,
     "repairs": repairs.broken_by,
+    "edits": workflow_edits.broken_by,
     "raft": raft_broken_by,
     "membership": partial(raft_broken_by, kind=ChangingWorld),
     "placing": placing.broken_by,

@@ -102,6 +102,10 @@ def test_an_operator_repairs_failures_without_wrong_or_repeated_work(seed: int) 
     assert simulation.referee.model.runs
 
 
+def test_a_resume_after_edits_leaves_no_stale_result(size) -> None:
+    assert broken_by("edits", range(size(quick=2, full=60))) == []
+
+
 @pytest.mark.parametrize("seed", range(QUICK_SEEDS))
 @pytest.mark.parametrize("world", [World, MixWorld], ids=["cluster", "mixes"])
 def test_the_invariants_hold_for_the_first_seeds(world, seed: int) -> None:

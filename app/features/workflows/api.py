@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import Annotated, Any, cast
 
 from fastapi import Depends, Query
@@ -33,11 +34,12 @@ from app.features.executions.queries import catch_up, find_execution, page_of_jo
 from app.features.executions.schemas import ExecutionDetail, RunInputs
 from app.features.jobs.edit_api import JobEdit, replace_job
 from app.features.workflows.grid import add_step_states
-from app.features.workflows.resume import ResumePlanner
+from app.features.workflows.resume import ResumeOptions, ResumePlan, ResumePlanner
 from app.features.workflows.runs import describe_finished_run, describe_open_run, summary
 from app.features.workflows.schemas import (
     Restart,
     Resume,
+    ResumePreview,
     StepAnswer,
     StepDone,
     StepSkip,
@@ -271,63 +273,83 @@ async def restart_workflow_run(
     """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
-    undone, are listed in `from`, or follow a step that is repeated. Resuming the same run a second
-    time requires `force`.
+    undone, are listed in `from`, would be given other values, or follow a step that is repeated.
+    Resuming the same run a second time requires `force`.
     """
     services, job = services_of(request), _find(request, ref)
-    body = await read_fields(request, ("from", "inputs", "force"))
-    inputs = inputs_of(body)
-    graph, rerun_steps = graph_of(job), body.get("from") or []
-    if not isinstance(rerun_steps, list):
-        raise invalid("from", "is not a list", "send a list of step names")
-    for index, name in enumerate(rerun_steps):
-        if name not in graph.nodes:
-            raise invalid(
-                f"from[{index}]",
-                "is not a step of this workflow",
-                one_of(str(name), [*graph.nodes]),
-            )
-    force = body.get("force", False)
-    if not isinstance(force, bool):
-        raise invalid("force", "is not a boolean", "true or false")
-    fresh = await _resume(request, job, run, key, force=force, steps=rerun_steps, inputs=inputs)
+    options, force = await _read_resume(request, job)
+    fresh = await _resume(request, job, run, key, options, force=force)
     return answer(await _run_document(services, job, fresh), 202, _location_header(job, fresh))
 
 
-async def _resume(
-    request: Request,
-    job: Job,
-    run: str,
-    key: str,
-    *,
-    force: bool,
-    steps: Collection[str] = (),
-    inputs: Mapping[str, Any] | None = None,
-    marks: Mapping[str, StepMark] | None = None,
-) -> str:
-    """Resume a finished run, unless that is risky and not forced. Return the new run's ID."""
+@router.post(
+    "/{ref:jobref}/runs/{run}/resume-preview",
+    responses=errors(400, 404, 503),
+    openapi_extra=optional_body(Restart),
+)
+@needs("execution:replay")
+@accepts(limits.BULK_BODY)
+async def preview_resume(request: Request, ref: str, run: str) -> Reply[ResumePreview]:
+    """List the steps that resuming a workflow run would run or reuse. Nothing is started."""
+    services, job = services_of(request), _find(request, ref)
+    options, _ = await _read_resume(request, job)
+    plan = await _plan_resume(request, job, run, replace(options, is_preview=True))
+    await services.gate.executions.check_restart(run, plan.inputs, actor=actor_of(request))
+    return answer({"steps": plan.steps, "risks": plan.risks})
+
+
+async def _read_resume(request: Request, job: Job) -> tuple[ResumeOptions, bool]:
+    """Return the options of a requested resume, and whether it is forced."""
+    body = await read_fields(request, ("from", "reuse", "inputs", "force"))
+    options = ResumeOptions(
+        inputs=inputs_of(body),
+        restart_from=_step_names(body, "from", job),
+        reuse=_step_names(body, "reuse", job),
+    )
+    force = body.get("force", False)
+    if not isinstance(force, bool):
+        raise invalid("force", "is not a boolean", "true or false")
+    return options, force
+
+
+def _step_names(body: Mapping[str, Any], field: str, job: Job) -> list[str]:
+    names, steps = body.get(field) or [], graph_of(job).nodes
+    if not isinstance(names, list):
+        raise invalid(field, "is not a list", "send a list of step names")
+    for index, name in enumerate(names):
+        if not isinstance(name, str) or name not in steps:
+            hint = one_of(str(name), [*steps])
+            raise invalid(f"{field}[{index}]", "is not a step of this workflow", hint)
+    return names
+
+
+async def _plan_resume(request: Request, job: Job, run: str, options: ResumeOptions) -> ResumePlan:
     services = services_of(request)
     ended = await _find_run(services, job, run)
     if ended["completed_at"] is None:
         raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
-    planned_at = node_services(request).view.repair_position()
-    resumes = await _resumes_of(services, job, run)
+    await catch_up(services)
     # Steps in namespaces that the caller cannot read must not be repeated either.
-    planner = _planner(node_services(request))
-    inputs = inputs and await run_in_threadpool(planner.without_redacted, run, inputs)
-    plan = await run_in_threadpool(planner.plan, job, ended, steps, inputs, marks)
-    plan.risks.extend(await run_in_threadpool(planner.risks_as_step, ended))
-    is_repeated_request = requested_execution_id(job.id, key) in {
-        resume["id"] for resume in resumes
-    }
-    risks = [f"it was already resumed as {resume['id']} ({resume['status']})" for resume in resumes]
-    if (risks := risks or plan.risks) and not (force or is_repeated_request):
-        message = f"resuming run {run} may repeat work: {risks[-1]}"
-        hint = "set force (--force in chronosctl) to resume it anyway"
-        raise Refused("CONFLICT", message, (Problem("force", risks[-1], hint),))
+    return await run_in_threadpool(_planner(node_services(request)).plan, job, ended, options)
+
+
+async def _resume(
+    request: Request, job: Job, run: str, key: str, options: ResumeOptions, *, force: bool
+) -> str:
+    """Resume a finished run, unless that is risky and not forced. Return the new run's ID."""
+    services = services_of(request)
+    planned_at = node_services(request).view.repair_position()
+    plan = await _plan_resume(request, job, run, options)
+    if plan.risks and not force:
+        resumes = [resume["id"] for resume in await _resumes_of(services, job, run)]
+        if requested_execution_id(job.id, key) not in resumes:  # else the request is repeated
+            message = f"resuming run {run} may repeat work: {plan.risks[-1]}"
+            hint = "set force (--force in chronosctl) to resume it anyway"
+            problems = tuple(Problem("force", risk, hint) for risk in reversed(plan.risks))
+            raise Refused("CONFLICT", message, problems)
     fresh = await services.gate.executions.restart(
         plan.checkpoint,
-        overrides=inputs,
+        overrides=plan.inputs,
         planned_at=planned_at,
         force=force,
         actor=actor_of(request),
@@ -390,7 +412,7 @@ async def _mark_step(
     elif state.get("note") != mark.note:  # otherwise the request is repeated after the run's end
         if state["status"] in ("success", "reused"):
             raise Refused("CONFLICT", f"step {node} is already done")
-        run = await _resume(request, job, run, key, force=force, marks={node: mark})
+        run = await _resume(request, job, run, key, ResumeOptions(marks={node: mark}), force=force)
     return answer(await _run_document(services, job, run))
 
 

@@ -187,8 +187,9 @@ def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Ou
     _show(data, output)
 
 
+@app.command("restart", hidden=True)
 @app.command()
-def restart(
+def resume(
     context: typer.Context,
     ref: Ref,
     run: Run,
@@ -200,20 +201,39 @@ def restart(
             help="Step to resume from. Defaults to the steps that failed.",
         ),
     ] = None,
+    reuse: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="STEP", help="Step to reuse although it has changed. Can be repeated."
+        ),
+    ] = None,
     inputs: Inputs = None,
     force: Force = False,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help="Only list the steps that would run or be reused.")
+    ] = False,
     wait: Wait = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Resume a workflow run. Steps that failed or were undone run again, with those after them."""
+    """Resume a workflow run. Failed, undone and changed steps run again, with those after them."""
     seconds = wait_seconds(wait)
     with connected(context) as client:
         values = inputs_of(inputs, lambda: client.workflows.read(ref))
         request: types.Restart = {"from": steps or [], "inputs": values}
         if force:  # older nodes reject the field
             request["force"] = True
-        started = client.workflows.restart_run(ref, run, request)
-        _report_start(context, client, ref, started, seconds, output)
+        if reuse:
+            request["reuse"] = reuse
+        if dry_run:
+            _show_preview(client.workflows.preview_resume(ref, run, request), output)
+        else:
+            started = client.workflows.restart_run(ref, run, request)
+            _report_start(context, client, ref, started, seconds, output)
+
+
+def _show_preview(preview: types.ResumePreview, output: Output) -> None:
+    risks = [f"needs --force: {risk}" for risk in preview["risks"]]
+    show(preview, output, [*rows(preview["steps"], ("step", "action", "reason")), *risks])
 
 
 @app.command()

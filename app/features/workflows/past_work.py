@@ -4,19 +4,31 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
+from datetime import datetime
+from typing import Any
 
 import msgspec
 
+from engine.core.clock import from_datetime
+from engine.core.ids import ExecutionId
+from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import LaterRun
-from engine.history.queries.workflow_records import RunRecords
-from engine.history.queries.workflow_steps import PastStep
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.workflow_records import RunRecords, records_of
+from engine.history.queries.workflow_steps import PastStep, steps_of
+from engine.history.readable import Readable
+from engine.model.jobs.job import WORKFLOW, Job
+from engine.model.runs.context import RunContext
+from engine.model.runs.sealed import shown_inputs
+from engine.model.targets.workflow import WorkflowSteps
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
+    Checkpoint,
     StepMark,
     index_key,
 )
 from engine.model.workflows.repeats import computed_steps
-from engine.model.workflows.workflow import Graph
+from engine.model.workflows.workflow import Graph, graph_of
 
 
 class PastWork:
@@ -100,6 +112,10 @@ class PastWork:
             return False
         return all(key in self.outputs[node] for key in self.keys[node])
 
+    def failed(self, graph: Graph) -> list[str]:
+        """Return the steps of a graph that began and did not succeed."""
+        return [node for node in graph.nodes if node in self.keys and not self.is_complete(node)]
+
     def output(self, node: str) -> str:
         """Return a completed step's output. For a fan-out, list the outputs of its entries."""
         outputs = self.outputs[node]
@@ -113,6 +129,73 @@ class PastWork:
             return not self.marks[node].is_skipped
         ends = self.unfinished[node].values()
         return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
+
+
+class PastRun:
+    """A finished run of the workflow `job`, given its `row` in the history.
+
+    `graph` and `guarantee` are those of the version that ran, unless `has_definition` is false.
+    """
+
+    def __init__(self, history: Readable, queries: Queries, job: Job, row: Mapping[str, Any]):
+        self.id: ExecutionId = row["id"]
+        records = records_of(history, self.id)
+        self.row, self.start, self.steps = row, records.start, steps_of(history, self.id)
+        self.work = PastWork(self.steps, records)
+        self.context = contexts_of(history, [self.id]).get(self.id, RunContext())
+        self.graph, self.guarantee = graph_of(job), str(job.spec.guarantee)
+        self.has_definition = row["job_version"] == job.version
+        version = None if self.has_definition else queries.version(job.id, row["job_version"])
+        if version and (options := version["config"].get("dispatch", {}).get(WORKFLOW)):
+            self.graph = Graph(WorkflowSteps.model_validate(options))
+            self.guarantee, self.has_definition = version["config"]["guarantee"], True
+
+    def redact_inputs(self, names: Collection[str]) -> None:
+        """Forget the sensitive parts of some inputs, so that they equal no real value."""
+        named = {name: value for name, value in self.context.inputs.items() if name in names}
+        self.context = self.context.with_inputs(shown_inputs(named))
+
+    def sub_runs(self, node: str) -> dict[str, ExecutionId]:
+        """Return the latest run of each unfinished entry of a step, by entry key."""
+        if self.work.is_complete(node):
+            return {}
+        runs = dict(self.start.sub_runs.get(node, {}))
+        for key, end in self.work.unfinished[node].items():
+            if latest := end.execution_id or _earlier_run(self.graph, self.steps, end):
+                runs[key] = latest
+        return {key: run for key, run in runs.items() if key not in self.work.outputs[node]}
+
+    def checkpoint(
+        self, graph: Graph, sub_runs: dict[str, dict[str, Checkpoint]], relisted: Collection[str]
+    ) -> Checkpoint:
+        """Return all finished work. The fan-outs in `relisted` count only as their entries."""
+        work = self.work
+        complete = {*filter(work.is_complete, graph.nodes)}.difference(relisted)
+        begun = [node for node in graph.nodes if work.outputs[node]]
+        scheduled_us = from_datetime(datetime.fromisoformat(self.row["scheduled_time"]))
+        return Checkpoint(
+            run=self.id,
+            job_id=self.row["job_id"],
+            scheduled_us=self.start.scheduled_us or scheduled_us,
+            steps={node: work.output(node) for node in begun if node in complete},
+            entries={node: work.outputs[node] for node in begun if node not in complete},
+            sub_runs=sub_runs,
+            marks=work.marks,
+        )
+
+
+def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> ExecutionId:
+    """Return the earlier run that a workflow step would have resumed if it had started."""
+    if end.item is not None:
+        return ""
+    between = set[str]()
+    for step in reversed(steps):
+        if step.node != end.node:
+            between.add(step.node)
+        elif step.execution_id:
+            is_outdated = step.status == "success" or end.node in graph.with_descendants(between)
+            return "" if is_outdated or step.item is not None else step.execution_id
+    return ""
 
 
 def outdated_steps(graph: Graph, steps: list[PastStep], reused: Collection[str]) -> set[str]:

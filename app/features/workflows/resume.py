@@ -3,23 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from typing import Any, Final, NamedTuple, cast
 
-import msgspec
+from msgspec import UNSET, structs
 
 from app.features.executions.schemas import Status as RunStatus
-from app.features.workflows.past_work import PastWork, outdated_steps
-from app.features.workflows.schemas import Resume
+from app.features.workflows.past_work import PastRun, outdated_steps
+from app.features.workflows.resume_preview import preview_steps
+from app.features.workflows.resume_risks import StepRisks
+from app.features.workflows.resume_values import (
+    ResumeValues,
+    default_reads_change,
+    earlier_values,
+    equals_default,
+)
+from app.features.workflows.reuse import StepChanges
+from app.features.workflows.schemas import Resume, ResumeStep
 from engine.core.clock import from_datetime
+from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
-from engine.history.queries.later_runs import LaterRun, later_runs, superseded_work
-from engine.history.queries.run_contexts import contexts_of, inputs_of
-from engine.history.queries.workflow_records import records_of
-from engine.history.queries.workflow_steps import PastStep, steps_of
+from engine.history.queries.later_runs import later_runs, superseded_work
 from engine.history.readable import Readable
-from engine.model.jobs.job import Guarantee, Job
+from engine.model.expressions.errors import ExpressionError
+from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, enclosing_work
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.sealed import is_sealed, shown_value
@@ -28,25 +38,51 @@ from engine.model.workflows.checkpoint import (
     StepMark,
     partly_done,
 )
-from engine.model.workflows.input_readers import input_readers, inputs_passed_on
 from engine.model.workflows.repeats import steps_to_repeat
-from engine.model.workflows.workflow import Graph, graph_of, job_run_by, jobs_within, step_job
+from engine.model.workflows.workflow import graph_of, job_run_by
 from engine.state.view import View
 
 RESUMES_MAX: Final = 100
 """The maximum number of resumes that are listed for one run."""
 _OPEN: Final = ("pending", "running")
+_SUB_RUN_DELETED: Final = (
+    "is no longer in the history, so its sub-workflow would start again from the beginning"
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ResumeOptions:
+    """A user's choices for a resume.
+
+    Attributes:
+        restart_from: the steps to repeat, with those after them.
+        reuse: the steps to reuse although their definitions or values have changed.
+        inputs: the inputs that replace those of the finished run.
+        marks: the steps that the user now marks as done or skipped.
+        is_preview: a sensitive input in `inputs` counts as changed, so that it cannot be guessed.
+    """
+
+    restart_from: Collection[str] = ()
+    reuse: Collection[str] = ()
+    inputs: Mapping[str, Any] = field(default_factory=dict)
+    marks: Mapping[str, StepMark] = field(default_factory=dict)
+    is_preview: bool = False
 
 
 class ResumePlan(NamedTuple):
-    """The checkpoint from which a workflow run resumes.
+    """How a finished workflow run would be resumed.
 
-    `risks` describes work that resuming could repeat. If there is any, the user must force the
-    resume.
+    Attributes:
+        checkpoint: the work that the new run reuses.
+        steps: what happens to each step, and why.
+        risks: the work that could be done twice. If there is any, the user must consent.
+        inputs: the inputs that the new run overrides. UNSET stands for the default.
     """
 
     checkpoint: Checkpoint
+    steps: list[ResumeStep]
     risks: list[str]
+    inputs: Mapping[str, Any] = {}
 
 
 class ResumePlanner:
@@ -72,9 +108,66 @@ class ResumePlanner:
             for identity, status in statuses.items()
         ]
 
-    def risks_as_step(self, run: Mapping[str, Any]) -> list[str]:
+    def plan(
+        self, job: Job, run: Mapping[str, Any], options: ResumeOptions | None = None
+    ) -> ResumePlan:
+        """Plan how to resume a finished run with the workflow's current definition.
+
+        Raises:
+            InvalidDocument: the run's values cannot be computed, or a step cannot be reused.
+        """
+        options = options or ResumeOptions()
+        job = self._view.requested_version(job, run["job_version"])
+        past = PastRun(self._history, self._queries, job, run)
+        given = _without_redacted(options.inputs, past.context.inputs)
+        if options.is_preview:
+            past.redact_inputs(given)
+        try:
+            inputs = given | dict.fromkeys(self._outdated_defaults(job, past, given), UNSET)
+            if options.is_preview:  # a default could confirm a guess too
+                past.redact_inputs(inputs)
+            merged = (past.context.inputs | inputs).items()
+            kept = {name: value for name, value in merged if value is not UNSET}
+            plan = self._plan(job, past, structs.replace(past.context, inputs=kept), options)
+        except ExpressionError as error:
+            raise InvalidDocument([Problem("inputs", str(error))]) from None
+        _check_reused(plan, options.reuse)
+        resumed = [
+            f"it was already resumed as {resume['id']} ({resume['status']})"
+            for resume in self.resumes_of(job, past.id)
+        ]
+        return plan._replace(risks=plan.risks + self._risks_as_step(past) + resumed, inputs=inputs)
+
+    def _outdated_defaults(self, job: Job, past: PastRun, given: Mapping[str, Any]) -> list[str]:
+        """Return the inputs that were computed from an input which now gets another value."""
+        if not given:
+            return []
+        earlier = earlier_values(self._view, job, past)["inputs"]
+        inputs = earlier | given
+        for name in (declared.name for declared in job.spec.declared_inputs):
+            is_affected = name not in given and default_reads_change(job, name, earlier, inputs)
+            if is_affected and self._was_default(job, past, name):
+                inputs.pop(name, None)
+        return [name for name in earlier if name not in inputs]
+
+    def _was_default(self, job: Job, past: PastRun, name: str) -> bool:
+        """Return whether no user gave an input's value, to this run or to one that it repeats."""
+        sealer = self._view.sealer(job.id)
+        while name in past.start.inputs:
+            if not past.row["replay_of"]:
+                return False
+            row = self._queries.execution(past.row["replay_of"])
+            if row is None:  # retention has deleted it
+                return equals_default(job, name, earlier_values(self._view, job, past))
+            value = sealer.open(past.context.inputs.get(name)).value
+            past = PastRun(self._history, self._queries, job, row)
+            if value != sealer.open(past.context.inputs.get(name)).value:
+                return False
+        return True
+
+    def _risks_as_step(self, past: PastRun) -> list[str]:
         """Return a risk if a run was a step of a workflow that has gone on without it."""
-        work = contexts_of(self._history, [run["id"]]).get(run["id"], RunContext()).work
+        run, work = past.row, past.context.work
         ended_us = from_datetime(datetime.fromisoformat(run["completed_at"]))
         is_superseded = (
             "/" in work
@@ -88,170 +181,109 @@ class ResumePlanner:
         )
         return ["its work has since been repeated or marked as done"] if is_superseded else []
 
-    def without_redacted(self, run: ExecutionId, inputs: Mapping[str, Any]) -> dict[str, Any]:
-        """Drop the inputs that a caller sends back redacted, so that they keep their values."""
-        earlier = inputs_of(self._history, run)
-        return {
-            name: value
-            for name, value in inputs.items()
-            if not (is_sealed(earlier.get(name)) and value == shown_value(earlier[name]))
-        }
-
-    def plan(
-        self,
-        job: Job,
-        run: Mapping[str, Any],
-        restart_from: Collection[str] = (),
-        overrides: Mapping[str, Any] | None = None,
-        marks: Mapping[str, StepMark] | None = None,
+    def _plan(
+        self, job: Job, past: PastRun, context: RunContext, options: ResumeOptions
     ) -> ResumePlan:
-        """Plan how to resume a finished run, using the workflow's current definition.
-
-        `overrides` are the inputs that the new run is given, with UNSET for an unknown value.
-        `marks` are the steps that the user now marks as done or skipped.
-        """
-        graph, records = graph_of(job), records_of(self._history, run["id"])
-        steps = steps_of(self._history, run["id"])
-        work, marks = PastWork(steps, records), marks or {}
+        """Plan the resume of a workflow or sub-workflow as a run with `context`."""
+        graph, work, marks = graph_of(job), past.work, options.marks
+        unsuccessful = work.failed(graph)
         work.add_marks(marks)
-        failed = [node for node in graph.nodes if node in work.keys and not work.is_complete(node)]
-        context = contexts_of(self._history, [run["id"]]).get(run["id"], RunContext())
-        risks = self._add_later_runs(
-            job, work, later_runs(self._history, run["id"], context, steps)
+        repaired, risks = self._add_later_runs(job, past)
+        marked = {*work.marks, *repaired}
+        values = ResumeValues(self._view, job, past, context)
+        sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options.restart_from)
+        changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
+        repeats_of = partial(
+            steps_to_repeat,
+            graph,
+            work.failed(graph) + changes.relisted,
+            {*filter(work.had_effect, graph.nodes)},
+            partial=partly_done(sub_runs),
+            requested=options.restart_from,
+            marked=marked,
+            outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
         )
+        repeats = changes.propagate(repeats_of, unsuccessful)
+        # A new mark stands, but a cleanup must follow the setup that is now repeated.
+        standing = [node for node in marks if not graph.nodes[node].undoes]
+        done = past.checkpoint(graph, sub_runs, changes.relisted)
+        checkpoint = done.without(graph, repeats.steps.difference(standing))
+        checkpoint.marks.update(marks)
+
+        step_risks = StepRisks(self._view, job, past, self._is_deleted)
+        risks += [*sub_risks, *step_risks.of_ambiguous_ends(), *step_risks.of_removed_steps()]
+        risks += step_risks.of_duplicates(repeats.duplicated - {*marks}, marked, changes.reasons)
+        reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changes.reasons
+        reasons |= dict.fromkeys(changes.relisted, "its list has changed")
+        reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
+        return ResumePlan(checkpoint, preview_steps(graph, checkpoint, reasons), risks)
+
+    def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:
+        """Add the steps that were repaired separately. Return them, and other repeats as risks."""
+        graph, work, risks = graph_of(workflow), past.work, []
+        failed = work.failed(graph)
+        for run in later_runs(self._history, past.id, past.context, past.steps):
+            name, *entry = run.path or [""]
+            if not name:
+                repeat = f"{run.id} ({run.status})"
+                risks.append(f"the work of {workflow.name} was already repeated as {repeat}")
+            elif name in graph.nodes and len(entry) == (2 if graph.nodes[name].each else 0):
+                work.add_repair(run)
         repaired = {*filter(work.is_complete, failed)}
-        complete = [node for node in graph.nodes if work.is_complete(node)]
-        incomplete = [node for node in graph.nodes if not work.is_complete(node)]
-        sub_runs = dict[str, dict[str, Checkpoint]]()
-        restarted = graph.with_descendants(restart_from)
         # Later resumes and retries must know about the repairs too.
         if self._view.rules().records_repairs:
             work.add_marks(work.repairs_as_marks(repaired))
-        earlier = {**graph.workflow.inputs, **context.inputs}
-        changed = [
-            name
-            for name, value in (overrides or {}).items()
-            if value != self._view.sealer(job.id).open(earlier.get(name)).value
-        ]
-        affected = input_readers(graph, changed)
-        for node in incomplete:
-            risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
-            passed = inputs_passed_on(graph.nodes[node], changed, affected) if changed else []
-            runs = dict(records.start.sub_runs.get(node, {}))
-            for key, end in work.unfinished[node].items():
-                if latest := end.execution_id or _earlier_run(graph, steps, end):
-                    runs[key] = latest
-            for key, sub_run in runs.items():
-                if key in work.outputs[node]:
+        return repaired, risks
+
+    def _plan_sub_runs(
+        self, workflow: Job, past: PastRun, values: ResumeValues, restart_from: Collection[str]
+    ) -> tuple[dict[str, dict[str, Checkpoint]], list[str]]:
+        """Return where unfinished sub-workflows continue, by step and entry key, and the risks."""
+        graph, sub_runs, risks = graph_of(workflow), dict[str, dict[str, Checkpoint]](), []
+        restarted = graph.with_descendants(restart_from)
+        for node in graph.nodes:
+            job = self._view.job(name) if (name := job_run_by(workflow.spec, node)) else None
+            if job is None or not job.spec.is_workflow or not (runs := past.sub_runs(node)):
+                continue
+            job, entries = self._view.requested_version(job), values.entries(node, past.work)
+            for key, run in runs.items():
+                row, open_resume = self._latest_resume(job, run)
+                if open_resume:
+                    risks.append(f"the run of step {node} is being resumed as {open_resume}")
+                if row is None and node not in restarted:
+                    risks.append(f"the run of step {node} {_SUB_RUN_DELETED}")
+                if row is None or row["job_id"] != job.id:
                     continue
-                if inner := self._sub_plan(job, node, sub_run, passed):
-                    sub_runs.setdefault(node, {})[key] = inner.checkpoint
-                    risks += inner.risks
-                elif node not in restarted:
-                    risks += self._deleted_sub_run(job, node, sub_run)
-        scheduled_us = from_datetime(datetime.fromisoformat(run["scheduled_time"]))
-        done = Checkpoint(
-            run=run["id"],
-            job_id=job.id,
-            scheduled_us=records.start.scheduled_us or scheduled_us,
-            steps={node: work.output(node) for node in complete},
-            entries={node: work.outputs[node] for node in incomplete if work.outputs[node]},
-            sub_runs=sub_runs,
-            marks=work.marks,
-        )
-        repeats = steps_to_repeat(
-            graph,
-            [node for node in failed if node not in repaired],
-            {*filter(work.had_effect, graph.nodes)},
-            partial=partly_done(sub_runs),
-            requested=restart_from,
-            changed=affected,
-            marked={*work.marks, *repaired},
-            outdated=outdated_steps(graph, steps, records.start.steps).difference(work.marks),
-        )
-        # A new mark stands, but a cleanup must follow the setup that is now repeated.
-        standing = [node for node in marks if not graph.nodes[node].undoes]
-        checkpoint = done.without(graph, repeats.steps.difference(standing))
-        checkpoint.marks.update(marks)
-        for node in sorted(repeats.duplicated.difference(marks)):
-            jobs = jobs_within(job, node, self._view.job)
-            consequence = "would run again, because it follows a step that is repeated"
-            if any(sender.spec.has_at_most_once_request for sender in jobs):
-                risks.append(f"step {node} is at_most_once and {consequence}")
-            elif node in work.marks or node in repaired:
-                risks.append(f"step {node} was marked or repaired but {consequence}")
-        return ResumePlan(checkpoint, risks)
+                inner = PastRun(self._history, self._queries, job, row)
+                context = inner.context
+                if key in entries:
+                    context = values.sub_context(node, entries[key], context)
+                plan = self._plan(job, inner, context, ResumeOptions())
+                sub_runs.setdefault(node, {})[key] = plan.checkpoint
+                risks += plan.risks
+        return sub_runs, risks
 
-    def _add_later_runs(self, workflow: Job, work: PastWork, later: list[LaterRun]) -> list[str]:
-        """Add the steps that were repaired separately, and return the risks of other repeats."""
-        nodes = graph_of(workflow).nodes
-        for run in later:
-            name, *entry = run.path or [""]
-            if name in nodes and len(entry) == (2 if nodes[name].each else 0):
-                work.add_repair(run)
-        return [
-            f"the work of {workflow.name} was already repeated as {run.id} ({run.status})"
-            for run in later
-            if not run.path
-        ]
-
-    def _job_of(self, workflow: Job, node: str) -> Job | None:
-        name = job_run_by(workflow.spec, node)
-        return self._view.job(name) if name else step_job(workflow, node)
-
-    def _ambiguous_ends(self, workflow: Job, node: str, ends: Collection[PastStep]) -> list[str]:
-        """Return a risk message if an `at_most_once` step ended without a known result."""
-        job = self._job_of(workflow, node) if ends else None
-        if job is None or job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
-            return []
-        ambiguous = (end for end in ends if end.status in ("unknown", "cancelled"))
-        if any(end.attempts or self._is_deleted(end.execution_id) for end in ambiguous):
-            return [f"step {node} is at_most_once and may already have had its effect"]
-        return []
-
-    def _deleted_sub_run(self, workflow: Job, node: str, run: ExecutionId) -> list[str]:
-        """Return a risk message if a sub-workflow's run has been deleted from the history."""
-        job = self._job_of(workflow, node)
-        if job is None or not job.spec.is_workflow or not self._is_deleted(run):
-            return []
-        return [
-            f"the run of step {node} is no longer in the history, "
-            "so its sub-workflow would start again from the beginning"
-        ]
+    def _latest_resume(self, job: Job, run: ExecutionId) -> tuple[Mapping[str, Any] | None, str]:
+        """Follow a run's resumes. Return the last finished run, and the ID of an open one or ""."""
+        while (resumes := self.resumes_of(job, run)) and resumes[-1]["status"] not in _OPEN:
+            run = resumes[-1]["id"]
+        return self._queries.execution(run), resumes[-1]["id"] if resumes else ""
 
     def _is_deleted(self, run: ExecutionId) -> bool:
         return bool(run) and self._queries.execution(run) is None
 
-    def _sub_plan(
-        self, workflow: Job, node: str, run: ExecutionId, changed_inputs: Collection[str]
-    ) -> ResumePlan | None:
-        """Plan the resume of a sub-workflow run, following any separate resumes of it."""
-        job = self._job_of(workflow, node)
-        if job is None or not job.spec.is_workflow or not run:
-            return None
-        risks: list[str] = []
-        while resumes := self.resumes_of(job, run):
-            if resumes[-1]["status"] in _OPEN:
-                risks.append(f"the run of step {node} is being resumed as {resumes[-1]['id']}")
-                break
-            run = resumes[-1]["id"]
-        ended = self._queries.execution(run)
-        if ended is None or ended["job_id"] != job.id:
-            return None
-        job = self._view.requested_version(job)
-        plan = self.plan(job, ended, overrides=dict.fromkeys(changed_inputs, msgspec.UNSET))
-        return plan._replace(risks=risks + plan.risks)
+
+def _without_redacted(inputs: Mapping[str, Any], earlier: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop the inputs that a caller sends back redacted, so that they keep their values."""
+    return {
+        name: value
+        for name, value in inputs.items()
+        if not (is_sealed(earlier.get(name)) and value == shown_value(earlier[name]))
+    }
 
 
-def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> ExecutionId:
-    """Return the earlier run that a workflow step would have resumed if it had started."""
-    if end.item is not None:
-        return ""
-    between = set[str]()
-    for step in reversed(steps):
-        if step.node != end.node:
-            between.add(step.node)
-        elif step.execution_id:
-            is_outdated = step.status == "success" or end.node in graph.with_descendants(between)
-            return "" if is_outdated or step.item is not None else step.execution_id
-    return ""
+def _check_reused(plan: ResumePlan, reuse: Collection[str]) -> None:
+    for step in plan.steps:
+        if step["step"] in reuse and step["action"] == "run":
+            reason = f"step {step['step']} cannot be reused, because {step['reason']}"
+            raise InvalidDocument([Problem("reuse", reason, "leave it out")])

@@ -87,6 +87,9 @@ class Restart(ApiModel):
         alias="from",
         description="The steps to resume from. Defaults to the steps that failed.",
     )
+    reuse: list[str] = Field(
+        [], description="Steps to reuse although their definitions or values have changed."
+    )
     inputs: dict[str, Any] = Field({}, description="Inputs that override those of the earlier run.")
     force: bool = Field(
         False,
@@ -95,6 +98,24 @@ class Restart(ApiModel):
             "already have taken effect."
         ),
     )
+
+
+class ResumeStep(ResponseModel):
+    """What a resume would do with a workflow step."""
+
+    step: str
+    action: Literal["run", "continue", "reuse", "skip"]
+    """`continue` is for a fan-out or sub-workflow that keeps the finished work which still fits."""
+    reason: str
+
+
+class ResumePreview(ResponseModel):
+    """What resuming a workflow run would do."""
+
+    steps: list[ResumeStep]
+    """The steps in order, without compensations and steps that only connect edges."""
+    risks: list[str]
+    """The work that could be done twice. If there is any, the resume needs `force`."""
 
 
 class StepAnswer(ApiModel):

@@ -3673,12 +3673,29 @@ class AsyncWorkflows(AsyncAsking):
         """Resume a finished workflow run as a new run of the workflow's current version.
 
         Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
-        were undone, are listed in `from`, or follow a step that is repeated. Resuming the same run
-        a second time requires `force`.
+        were undone, are listed in `from`, would be given other values, or follow a step that is
+        repeated. Resuming the same run a second time requires `force`.
         """
         result: types.WorkflowRun = await self._asks(
             "POST",
             f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/restart",
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
+    async def preview_resume(
+        self,
+        ref: str,
+        run: str,
+        document: types.Restart | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.ResumePreview:
+        """List the steps that resuming a workflow run would run or reuse. Nothing is started."""
+        result: types.ResumePreview = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/resume-preview",
             document=document,
             key=idempotency_key,
         )

@@ -8212,6 +8212,7 @@ Restart = TypedDict(
     "Restart",
     {
         "from": "NotRequired[list[str]]",
+        "reuse": "NotRequired[list[str]]",
         "inputs": "NotRequired[dict[str, Any]]",
         "force": "NotRequired[bool]",
     },
@@ -8237,6 +8238,26 @@ class Resume(TypedDict):
 
     id: str
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+
+
+class ResumePreview(TypedDict):
+    """What resuming a workflow run would do."""
+
+    steps: list[ResumeStep]
+    """The steps in order, without compensations and steps that only connect edges."""
+    risks: list[str]
+    """The work that could be done twice. If there is any, the resume needs `force`."""
+
+
+class ResumeStep(TypedDict):
+    """What a resume would do with a workflow step."""
+
+    step: str
+    action: Literal["run", "continue", "reuse", "skip"]
+    """`continue` is for a fan-out or sub-workflow that keeps the finished work which still
+    fits.
+    """
+    reason: str
 
 
 class Retention(TypedDict):

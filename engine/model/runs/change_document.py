@@ -55,7 +55,7 @@ def _read_change(document: Any, job: Job) -> Change:
     if job.spec.is_workflow:
         reason, hint = (
             "is not supported for a workflow",
-            "to use other inputs, run chronosctl workflow restart",
+            "to use other inputs, run chronosctl workflow resume",
         )
         raise InvalidDocument([Problem("change", reason, hint)])
     if job.spec.target is not None and not job.spec.runs_elsewhere:

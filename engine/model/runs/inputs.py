@@ -48,7 +48,7 @@ _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
 """The options that contain code, each mapped to the option in which to pass values instead."""
 _RUN_FACT: Final = re.compile(
-    r"\$\{\{\s*run\.(id|date|scheduled_time|previous_(?:date|time))\s*\}\}"
+    r"\$\{\{\s*run\.(id|work_id|date|scheduled_time|previous_(?:date|time))\s*\}\}"
 )
 """The expressions whose values are safe in code: no user chooses them, and none needs escaping."""
 _RUN_VARIABLES: Final = frozenset({"run", "inputs", "event", "events"})

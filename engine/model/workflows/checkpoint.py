@@ -83,6 +83,11 @@ def entry_keys(values: Sequence[Any]) -> list[str]:
     return keys
 
 
+def entry_path(value: Any, index: int) -> str:
+    """Return what a fan-out entry adds to the key of its step's work."""
+    return f"/{entry_keys([value])[0]}/{index}"
+
+
 def entry_digest(value: Any) -> str:
     """Return the hash of a fan-out entry. An encrypted entry carries that of its value."""
     return blake2b(msgspec.json.encode(value, order="sorted"), digest_size=10).hexdigest()

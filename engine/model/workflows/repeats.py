@@ -34,7 +34,7 @@ def steps_to_repeat(
     marked: Collection[str] = (),
     outdated: Collection[str] = (),
 ) -> Repeats:
-    """Apply the rule: a step is repeated if it failed, was undone, or follows a repeated step.
+    """Return the steps that failed, were undone or have changed, and those that follow them.
 
     Args:
         graph: the workflow as the new run executes it.
@@ -42,7 +42,7 @@ def steps_to_repeat(
         effective: the steps of which any part succeeded or may have, including compensations.
         partial: the failed steps whose sub-workflows did some of their work.
         requested: the steps that the user wants repeated.
-        changed: the steps that read a changed input. Decisions among them are made again.
+        changed: the steps that would be given another definition or other values.
         marked: the steps that a user marked as done, skipped or repaired separately.
         outdated: the steps that a retry would have repeated, if it had reached them.
     """
@@ -54,13 +54,12 @@ def steps_to_repeat(
     expected = graph.with_descendants(requested) | _reactions(graph, affected, succeeded, outdated)
     begun = {*effective, *partial}
     undone = {name for name, compensation in graph.undoing.items() if compensation in begun}
-    decisions = [name for name in changed if graph.nodes[name].type in ("condition", "approval")]
-    repeated = expected | graph.with_descendants([*undone, *decisions])
+    repeated = expected | graph.with_descendants([*undone, *changed])
     while setups := _needed_setups(graph, repeated & begun, affected | repeated) - undone:
         undone |= setups
         repeated |= graph.with_descendants(setups).difference(marked) | setups
     duplicated = (repeated & begun) - expected - undone
-    stale = graph.following([*failed, *marked]).difference(marked).union(changed)
+    stale = graph.following([*failed, *marked]).difference(marked)
     return Repeats(repeated | computed_steps(graph, stale), duplicated)
 
 

@@ -7,13 +7,15 @@ from graphlib import TopologicalSorter
 from itertools import chain
 from typing import Final
 
+from engine.core import limits
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
 from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.expressions.expression import referenced_paths
-from engine.model.jobs.job import Guarantee, JobSpec
+from engine.model.jobs.job import COMMAND, Guarantee, JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import Node, WorkflowSteps, expressions_of
+from engine.model.workflows.step_changes import paths_in, request_paths
 from engine.model.workflows.workflow import Graph, job_run_by
 
 STEPS_SHOWN: Final = 5
@@ -32,6 +34,8 @@ def workflow_warnings(
         *_bypassed_conditions(graph),
         *_guarantee_not_inherited(spec, graph),
         *_cleanup_without_undoes(graph),
+        *_shared_run_id(graph),
+        *_timeout_not_inherited(spec, graph),
         *_literal_secrets(spec),
         *_undeclared_outputs(spec, graph, find),
     ]
@@ -56,6 +60,38 @@ def _undeclared_outputs(
             missing = f"output {key}" if declared else "outputs"
             reason = f"the output of step {step} is read, but {name} declares no {missing}"
             yield Problem(f"nodes.{step}", reason, "add it to the field outputs of that workflow")
+
+
+def _shared_run_id(graph: Graph) -> Iterator[Problem]:
+    """Warn if several steps read `run.id`, directly or through a variable."""
+    run_id, variables = ("run", "id"), graph.workflow.variables
+    derived = [("variables", name) for name in variables if run_id in paths_in(variables[name])]
+    readers = [
+        name
+        for name, node in graph.nodes.items()
+        if any(path[:2] in (run_id, *derived) for path in request_paths(node))
+    ]
+    if len(readers) > 1:
+        reason = (
+            f"steps {readers[0]} and {readers[1]} share run.id, which changes in a resume, "
+            "so a resume repeats such steps even if they succeeded"
+        )
+        yield Problem(f"nodes.{readers[0]}", reason, "use run.work_id, which every repeat keeps")
+
+
+def _timeout_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
+    """Warn about the first script whose default timeout is below the one set on its workflow."""
+    if spec.timeout_us == limits.CALL_TIMEOUT.maximum:  # the default of a workflow
+        return
+    for name, step in spec.steps.items():
+        is_shorter = not graph.nodes[name].timeout and step.timeout_us < spec.timeout_us
+        if is_shorter and step.protocol == COMMAND:
+            reason = (
+                f"step {name} is stopped after {format_duration(step.timeout_us)}, "
+                "because steps do not inherit the workflow's timeout"
+            )
+            yield Problem(f"nodes.{name}.timeout", reason, "set a timeout on the step")
+            return
 
 
 def _literal_secrets(spec: JobSpec) -> Iterator[Problem]:

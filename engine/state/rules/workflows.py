@@ -20,7 +20,7 @@ from engine.model.runs.execution import (
 )
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.runs.report import AttemptReport
-from engine.model.workflows.checkpoint import entry_keys
+from engine.model.workflows.checkpoint import entry_path
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
 from engine.state.messages import Accepted, Event, Rejected
@@ -172,7 +172,7 @@ def _step_context(state: State, run: Execution, going: StepStart, identity: str)
     parent, flow = run.full_context, state.flows[run.id]
     work = f"{parent.work}/{going.node}"
     if going.item >= 0 and not is_step(going.job_id):
-        work += f"/{entry_keys([flow.items[going.node].values[going.item]])[0]}/{going.item}"
+        work += entry_path(flow.items[going.node].values[going.item], going.item)
     return first_context(
         Trigger.WORKFLOW,
         going.job_id,

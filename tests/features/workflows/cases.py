@@ -14,6 +14,7 @@ CASES = {
     "read_workflow_run": Case("workflows/$workflow_run"),
     "cancel_workflow_run": Case("workflows/$new_workflow_run/cancel"),
     "restart_workflow_run": Case("workflows/$new_failed_workflow_run/restart", {}),
+    "preview_resume": Case("workflows/$new_failed_workflow_run/resume-preview", {}),
     "approve_step": Case("workflows/$new_workflow_run/nodes/sign/approve", {}),
     "mark_step_done": Case("workflows/$new_delayed_run/nodes/wait/mark-done", {"note": "done"}),
     "skip_step": Case("workflows/$new_delayed_run/nodes/wait/skip", {"note": "not needed"}),

@@ -45,7 +45,9 @@ def test_a_workflow_is_applied_run_restarted_and_approved(
 
     leader.broken.clear()
     leader.called.clear()
-    restarted = run("workflow", "restart", "nightly", broke).output.split()[0]
+    preview = " ".join(run("workflow", "resume", "nightly", broke, "--dry-run").output.split())
+    assert "sign reuse it has succeeded publish run it did not succeed" in preview
+    restarted = run("workflow", "resume", "nightly", broke).output.split()[0]
     leader.finish()
     assert leader.called == ["publish"]
     assert served_door.history.wait_for(served_door.store.view.applied_index, 60)

@@ -197,3 +197,19 @@ def test_a_sub_workflow_passes_on_a_credential_without_storing_it(node, tmp_path
     files = [path for path in tmp_path.parent.glob("node*/**/*") if path.is_file()]
     assert files
     assert not [path for path in files if b"canary-7392" in path.read_bytes()]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "extract"), [("id", "success"), ("work_id", "reused")])
+def test_a_resumed_step_finds_the_files_of_an_earlier_step(node, tmp_path, name, extract):
+    folder = f"{tmp_path}/${{{{ run.{name} }}}}"
+    nodes = {
+        "extract": script(f"mkdir {folder} && touch {folder}/orders.csv"),
+        "load": script(f"test -e {tmp_path}/up && ls {folder} > {tmp_path}/loaded"),
+    }
+    path, run = start(node, f"staging-{extract}", nodes, ["extract -> load"])
+    assert final_steps(node, path, run)["load"]["status"] == "failed"
+    (tmp_path / "up").touch()
+    resumed = node.request("POST", f"{path}/runs/{run}/restart")["id"]
+    assert final_steps(node, path, resumed)["extract"]["status"] == extract
+    assert (tmp_path / "loaded").read_text() == "orders.csv\n"

@@ -331,7 +331,7 @@ async def test_a_condition_on_a_changed_input_is_evaluated_again(workflows, amou
         config = {"workflow": "inner", "inputs": {"amount": "${{ inputs.amount }}"}}
         await workflows.create({"sub": {"type": "sub_workflow", "config": config}}, inputs=inputs)
     await workflows.resume(await workflows.start(broken=["pay"]), inputs={"amount": 5000})
-    assert workflows.called == ["review"]
+    assert workflows.called == ["log5000", "review"]
 
 
 @pytest.mark.parametrize(

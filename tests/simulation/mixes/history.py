@@ -5,6 +5,7 @@ For speed, lookups by ID are answered in Python. Other queries run in DuckDB.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from contextlib import nullcontext
 from types import SimpleNamespace
@@ -46,6 +47,11 @@ class MemoryHistory:
 
     def replays_of(self, execution_id: str, most: int) -> list[dict[str, Any]]:
         return self._select("executions", "replay_of", execution_id)[:most]
+
+    def version(self, job_id: str, number: int) -> dict[str, Any] | None:
+        rows = self._select("job_versions", "job_id", job_id)
+        configs = (json.loads(row["config"]) for row in rows if row["version"] == number)
+        return next(({"config": config} for config in configs), None)
 
     def recent_failures(self, since_us: int, through: int, after: int) -> list[PastFailure]:
         latest = {}

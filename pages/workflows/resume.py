@@ -1,0 +1,77 @@
+"""The dialog that previews the resume of a workflow run, and starts it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
+from app.console.widgets.format import plain
+from app.console.widgets.run_inputs import changed_inputs
+from pages.workflows.editor import PAGE
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+STEPS_SHOWN: Final = 12
+_HEADINGS: Final = {"run": "Will run", "continue": "Will continue", "reuse": "Will be reused"}
+
+
+def resume_button(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
+    """Show the button that opens the dialog."""
+    ref, identity, version = workflow["id"], run["id"], workflow["version"]
+    has_failed_step = any(state["status"] == "failed" for state in run["node_states"].values())
+    label = "Resume from failed step" if has_failed_step else "Resume run"
+    with st.popover(label, icon=":material/replay:", type="primary"):
+        st.markdown(f"The new run uses the current version of the workflow, **version {version}**.")
+        inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
+        request: types.Restart = {"inputs": inputs}
+        risks = _preview(console, run, request)
+        consent_key = subject_key("force_resume", identity, risks)
+        if risks and st.checkbox("Resume even if this repeats work", key=consent_key):
+            request["force"] = True
+        if not st.button(
+            "Resume now",
+            type="primary",
+            key=subject_key("resume_run", identity, version),
+            disabled=bool(risks) and "force" not in request,
+        ):
+            return
+    fresh = console.carry_out(
+        f"restart_{identity}_{hash(str(request))}",
+        lambda key: console.client.workflows.restart_run(
+            ref, identity, request, idempotency_key=key
+        ),
+        "Resumed",
+    )
+    if fresh is not None:
+        console.go(PAGE, id=ref, run=fresh["id"])
+
+
+def _preview(console: Console, run: types.WorkflowRun, request: types.Restart) -> list[str]:
+    """Show what a resume would do, and return its risks."""
+    try:
+        preview = console.client.workflows.preview_resume(run["workflow_id"], run["id"], request)
+    except ApiError as error:
+        st.warning(f"The resume cannot be previewed: {plain(error.message)}")
+        return []
+    for action, heading in _HEADINGS.items():
+        lines = [
+            f"`{step['step']}` :gray[{plain(step['reason'])}]"
+            for step in preview["steps"]
+            if step["action"] == action
+        ]
+        if lines:
+            st.markdown(f"**{heading}**\n{_bullets(lines)}")
+    if risks := preview["risks"]:
+        listed = _bullets([*map(plain, risks)])
+        st.warning(f"**This may repeat work**\n{listed}", icon=":material/warning:")
+    return risks
+
+
+def _bullets(lines: list[str]) -> str:
+    more = [f"and {len(lines) - STEPS_SHOWN:,} more"] if len(lines) > STEPS_SHOWN else []
+    return "".join(f"\n- {line}" for line in lines[:STEPS_SHOWN] + more)
