@@ -77,7 +77,6 @@ def test_an_empty_history_returns_complete_empty_results(history: History) -> No
         "missed": 0,
         "success_rate": None,
         "lateness_ms": {"p50": None, "p95": None, "p99": None},
-        "attention": [],
         "timeline": [],
     }
     assert queries.job_stats("job_x", HOUR, NOON) == {
@@ -228,7 +227,7 @@ def test_the_overview_counts_every_skipped_fire_time(filled: Queries) -> None:
     assert sum(bucket["other"] for bucket in series) == 5
     bars = overview["timeline"]
     assert [bar["execution_id"] for bar in bars] == ["exe_5_0", "exe_6_0", "exe_12_0", "exe_6_1"]
-    assert overview["attention"] == [
+    assert filled.attention(HOUR, NOON + 60 * SECOND, lambda job: job == "job_1") == [
         {
             "job_id": "job_1",
             "job_name": "backup-1",
@@ -244,7 +243,7 @@ def test_the_overview_counts_every_skipped_fire_time(filled: Queries) -> None:
 def test_runs_outside_the_window_are_not_counted(filled: Queries) -> None:
     late = filled.overview(60 * SECOND, NOON + HOUR)
     assert set(late["counts"].values()) == {0}
-    assert (late["attention"], late["timeline"]) == ([], [])
+    assert late["timeline"] == filled.attention(60 * SECOND, NOON + HOUR, lambda _: 1) == []
     assert filled.job_stats("job_1", SECOND, NOON + HOUR)["runs"] == 0
 
 
@@ -266,7 +265,8 @@ def test_attention_puts_failing_before_unknown_before_late(history: History) -> 
     history.project(committed(last + 1, "RecordExecutions", *shifted(late, 9 * SECOND)))
     history.project(committed(last + 2, "DeleteJob", JobDeleted(job=jobs[5])))
     assert history.wait_for(last + 2, 120)
-    attention = Queries(history).overview(HOUR, NOON + 60 * SECOND)["attention"]
+    failures = {"job_1": 0, "job_4": 3, "job_5": 1}
+    attention = Queries(history).attention(HOUR, NOON + 60 * SECOND, failures.__getitem__)
     assert [(row["job_id"], row["status"], row["count"]) for row in attention] == [
         ("job_4", "failing", 3),
         ("job_5", "failing", 1),
@@ -387,8 +387,6 @@ def test_an_old_success_imported_later_does_not_hide_a_new_failure(history: Hist
     history.project(committed(2, "ImportExecutions", event, target="x"))
     assert history.wait_for(2, 120)
     queries = Queries(history)
-    (worst,) = queries.overview(HOUR, NOON)["attention"]
-    assert worst["status"] == "failing"
     newest = queries.job_stats(job.id, HOUR, NOON)["series"]
     assert [point["status"] for point in newest] == ["success", "failed"]
 

@@ -25,7 +25,7 @@ SHORT_HISTORY_SPAN_US: Final = 2 * HOUR_US
 _RUN_COUNTS: Final = """
 SELECT job_id, count(*), count(*) FILTER (is_recent), count(*) FILTER (is_recent AND failed)
 FROM (
-    SELECT job_id, epoch_us(scheduled_time) >= $since AS is_recent, status <> 'success' AS failed
+    SELECT job_id, epoch_us(scheduled_time) >= $since AS is_recent, is_failure AS failed
     FROM {analyzed_runs}
     WHERE id NOT IN (SELECT execution_id FROM injections)
 )
@@ -39,10 +39,10 @@ _HAS_ENOUGH_RUNS: Final = """
 SELECT bool_or(runs >= $frequent_least OR (runs >= $least AND span_us >= $span))
     OR count(*) FILTER (has_failed) > 1 OR sum(runs) = $sample
 FROM (
-    SELECT count(*) AS runs, bool_or(status <> 'success') AS has_failed,
+    SELECT count(*) AS runs, bool_or(is_failure) AS has_failed,
         max(at_us) - min(at_us) AS span_us
     FROM (
-        SELECT job_id, status, epoch_us(scheduled_time) AS at_us FROM {analyzed_runs}
+        SELECT job_id, is_failure, epoch_us(scheduled_time) AS at_us FROM {analyzed_runs}
         LIMIT $sample
     )
     GROUP BY job_id

@@ -37,6 +37,10 @@ def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Ca
         return runs
     move = view.move_to(view.requested_version(job), job.spec.schedule, is_later=trial.is_later)
     times = runs["at_us"].to_pylist()
+    fires = view.fires(job)
+    for row, position in enumerate(runs["position"].to_pylist()):
+        if position:
+            times[row] = fires.next_after(times[row - 1]) or times[row - 1]
     is_old, is_new = (
         [schedule.next_after(at_us - 1) == at_us for at_us in times]
         for schedule in (move.old, move.new)

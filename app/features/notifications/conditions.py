@@ -143,8 +143,8 @@ def _error_budget_alerts(
         if failed > allowed and job and job.enabled and rule.applies_to(job, AlertKind.BUDGET):
             title = f"{name_of(job)} fails more often than its objective allows"
             cause = (
-                f"{failed:,} of {runs:,} runs failed in 30 days, and the objective allows "
-                f"{int(allowed):,}"
+                f"{failed:,} of {runs:,} runs failed or were missed in 30 days, and the objective "
+                f"allows {int(allowed):,}"
             )
             key = f"budget:{rule.key}:{job_id}"
             yield Alert(AlertKind.BUDGET, key, now, now, title, cause, job_id)

@@ -51,7 +51,7 @@ async def overview(
     span = window_us(window, high="366d")
     end = instant(until, "until") if until else services.clock.now_us()
     past = await run_in_threadpool(services.queries.overview, span, end, bars=timeline)
-    failures = await run_in_threadpool(describe_failures, services, past["attention"], end - span)
+    failures = await run_in_threadpool(describe_failures, services, span, end)
     running, pending = count_open(view)
     total, enabled = await run_in_threadpool(view.count_jobs)
     data = {

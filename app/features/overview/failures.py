@@ -12,7 +12,7 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.failure_text import beyond_error
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
-from engine.history.storage.sqlfiles import sql
+from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.health import Health
 from engine.model.runs.execution import Status
 from engine.model.runs.log_text import mask
@@ -25,22 +25,26 @@ GROUPED_MAX: Final = 200
 _RUNS: Final = """
 SELECT job_id, [raft_index, raft_pos], id, if(error = '', reason, error), epoch_us(completed_at),
     cause, cause_line
-FROM executions
-WHERE raft_index IN ({indexes}) AND status <> 'success' AND list_contains($jobs, job_id)
+FROM {all_runs}
+WHERE raft_index IN ({indexes}) AND NOT is_success AND list_contains($jobs, job_id)
 """
 
 Row = dict[str, Any]
 
 
-def describe_failures(services: Services, attention: list[Row], since_us: Instant) -> Row:
-    """Return the overview's `failing`, `failing_total`, `causes` and `attention`. Blocks.
-
-    Args:
-        services: the services as the caller may see them.
-        attention: the jobs with problems in the overview's window. Their failed runs are added.
-        since_us: the start of that window.
-    """
+def describe_failures(services: Services, window_us: int, until_us: Instant) -> Row:
+    """Return the overview's `failing`, `failing_total`, `causes` and `attention`. Blocks."""
     view, now = services.view, services.clock.now_us()
+
+    def failures_of(job_id: JobId) -> int:
+        job, last = view.job(job_id), view.last_run(job_id)
+        if job is None or last is None:
+            return 0
+        # The health of a disabled job hides its failed manual runs.
+        return last.streak if view.health(job, now) is Health.FAILING else last.failures
+
+    attention = services.queries.attention(window_us, until_us, failures_of)
+    since_us = until_us - window_us
     failing = [
         (last.loss.fire_us if last.loss else last.scheduled_us, job, last)
         for job in view.failing_jobs(now)
@@ -134,7 +138,9 @@ def _latest_failures(
     with history.cursor() as db:
         positions = dict(db.execute(sql("latest_failures"), values).fetchall())
         indexes = ", ".join({str(index) for index, _ in positions.values()}) or "NULL"
-        rows = db.execute(_RUNS.format(indexes=indexes), {"jobs": list(positions)}).fetchall()
+        rows = db.execute(
+            expand(_RUNS.replace("{indexes}", indexes)), {"jobs": list(positions)}
+        ).fetchall()
     return {
         job: {
             "execution_id": identity,

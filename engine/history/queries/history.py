@@ -7,7 +7,7 @@ writer. The history contains only finished runs; unfinished ones are in the repl
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import duckdb
@@ -51,6 +51,7 @@ _COLUMNS: Final = (
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
     "replay_of, url, method, fires, cause, cause_line, cpu_ms, peak_memory_bytes, warnings"
 )
+_WORST_FIRST: Final = ("failing", "unknown", "late")
 _FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")
 _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
 _SORT_COLUMNS: Final = {
@@ -247,7 +248,7 @@ class Queries:
             return db.execute(sql("last_metrics"), {"jobs": list(jobs)}).fetchall()
 
     def tallies(self, since_us: Instant) -> dict[JobId, tuple[int, int]]:
-        """Return each job's number of finished and of failed scheduled runs since `since_us`."""
+        """Return each job's number of evaluated runs, and of those that failed or were missed."""
         with self._history.cursor() as db:
             rows = db.execute(sql("tallies"), {"since": since_us}).fetchall()
         return {job: (runs, failed) for job, runs, failed in rows}
@@ -276,6 +277,36 @@ class Queries:
             for row in rows
         ]
 
+    def attention(
+        self, window_us: int, now_us: Instant, failures_of: Callable[[JobId], int]
+    ) -> list[Document]:
+        """Return the jobs whose runs had problems in a window, each with its worst, worst first.
+
+        `failures_of` returns the number of failures from which a job has not recovered.
+        """
+        window = {"since": now_us - window_us, "until": now_us}
+        with self._history.cursor() as db:
+            limits = {"late_ms": LATE_MS, "most": ATTENTION_MAX}
+            rows = db.execute(sql("attention"), window | limits).fetchall()
+        problems = [
+            {
+                "job_id": job_id,
+                "job_name": name,
+                "namespace": namespace,
+                "status": problem,
+                "reason": reason or "",
+                "count": count,
+                "last_at": rfc3339(last_us),
+            }
+            for job_id, name, namespace, problem, reason, runs, last_us in rows
+            if (count := min(runs, failures_of(job_id)) if problem == "failing" else runs)
+        ]
+        problems.sort(key=lambda row: (_WORST_FIRST.index(row["status"]), -row["count"]))
+        worst: dict[JobId, Document] = {}
+        for row in problems:
+            worst.setdefault(row["job_id"], row)
+        return list(worst.values())[:ATTENTION_MAX]
+
     def overview(self, window_us: int, now_us: Instant, *, bars: bool = True) -> Document:
         """Return the cluster overview for the finished runs of the last `window_us` microseconds.
 
@@ -286,7 +317,7 @@ class Queries:
 
         Returns:
             counts, runs_per_minute, success_rate (0..1 or None), lateness_ms, series (61 aligned
-            buckets, oldest first), attention and timeline, as the REST API names them. Rates count
+            buckets, oldest first) and timeline, as the REST API names them. Rates count
             from the first run of the window, if that is later than its start.
         """
         bucket = max(1, window_us // BUCKETS)
@@ -296,9 +327,6 @@ class Queries:
             totals = _totals(db, window, None)
             steps = {"start": start, "bucket": bucket}
             series = db.execute(sql("overview_series"), window | steps).fetchall()
-            attention = db.execute(
-                sql("attention"), {**window, "late_ms": LATE_MS, "most": ATTENTION_MAX}
-            ).fetchall()
             drawn = {**window, "jobs": TIMELINE_JOBS, "bars": TIMELINE_BARS}
             timeline = db.execute(sql("timeline"), drawn).fetchall() if bars else []
         first = totals["first_us"] or window["since"]
@@ -311,18 +339,6 @@ class Queries:
             "runs_per_minute": totals["runs"] / minutes,
             "series": [
                 _bucket(start + number * bucket, by_bucket.get(number)) for number in range(buckets)
-            ],
-            "attention": [
-                {
-                    "job_id": row[0],
-                    "job_name": row[1],
-                    "namespace": row[2],
-                    "status": row[3],
-                    "reason": row[4] or "",
-                    "count": row[5],
-                    "last_at": rfc3339(row[6]),
-                }
-                for row in attention
             ],
             "timeline": [
                 {

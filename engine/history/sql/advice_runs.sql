@@ -1,8 +1,8 @@
 -- The latest $most runs since $since that succeeded or failed, of $job_id or else of each job.
 -- `analytics/advice/evidence.py` selects the same runs for users.
 WITH repaired AS (
-    SELECT DISTINCT replay_of AS id, job_version FROM executions
-    WHERE replay_of <> '' AND status = 'success'
+    SELECT DISTINCT replay_of AS id, job_version FROM {all_runs}
+    WHERE replay_of <> '' AND is_success
 ),
 recent AS (
     SELECT

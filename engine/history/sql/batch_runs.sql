@@ -9,7 +9,7 @@ SELECT
 FROM executions
 WHERE job_id IN (SELECT unnest($jobs)) AND trigger = 'schedule'
     AND scheduled_time >= make_timestamp($since) AND scheduled_time < make_timestamp($until)
-    AND (started_at IS NOT NULL OR (status = 'skipped' AND {reason} = 'dependency'))
+    AND (started_at IS NOT NULL OR {reason} = 'dependency')
 WINDOW alike AS (PARTITION BY job_id, started_at IS NULL)
 QUALIFY row_number() OVER (alike ORDER BY scheduled_time DESC) <= $most
     OR row_number() OVER (alike ORDER BY scheduled_time) = 1

@@ -5,8 +5,8 @@ SELECT
     epoch_us(min(scheduled_time)) AS at_us,
     -- Rounded, so that the order in which a node adds the values does not matter.
     round(exp(avg(ln(greatest(duration_ms, 0) + 1))) - 1, 3) AS duration_ms
-FROM executions
-WHERE status = 'success' AND trigger = 'schedule' AND duration_ms IS NOT NULL
+FROM {all_runs}
+WHERE is_success AND trigger = 'schedule' AND duration_ms IS NOT NULL
     AND id NOT IN (SELECT execution_id FROM injections)
     AND scheduled_time >= make_timestamp($since) AND completed_at < make_timestamp($until)
     AND job_id IN (SELECT unnest($jobs))

@@ -9,8 +9,8 @@ WITH days AS (
         scheduled_time::DATE AS day,
         avg(ln(greatest(duration_ms, 0) + 1)) AS value,
         sum(duration_ms) AS work_ms
-    FROM executions
-    WHERE status = 'success' AND trigger = 'schedule' AND duration_ms IS NOT NULL
+    FROM {all_runs}
+    WHERE is_success AND trigger = 'schedule' AND duration_ms IS NOT NULL
         AND id NOT IN (SELECT execution_id FROM injections)
         AND scheduled_time >= make_timestamp($since) AND completed_at < make_timestamp($until)
         AND job_id IN (SELECT unnest($jobs))

@@ -6,9 +6,9 @@ SELECT * FROM (
         epoch_us(scheduled_time) AS due_us,
         duration_ms,
         trigger = 'schedule' AS is_known,
-        status <> 'success' AS failed
-    FROM executions
-    WHERE status IN ('success', 'failed', 'unknown') AND duration_ms IS NOT NULL
+        is_failure AS failed
+    FROM {all_runs}
+    WHERE (is_success OR is_failure) AND duration_ms IS NOT NULL
         AND id NOT IN (SELECT execution_id FROM injections)
         AND scheduled_time >= make_timestamp($since) AND job_id IN (SELECT unnest($jobs))
     ORDER BY due_us DESC, job_id

@@ -8,7 +8,7 @@ SELECT
     trigger = 'schedule' AS is_scheduled,
     exp(avg(ln(duration_ms + 1)) FILTER (is_success)) - 1 AS duration_ms,
     avg(delay_ms) AS lateness_ms,
-    avg((status <> 'success')::INTEGER) > 0.5 AS failed,
+    avg(is_failure::INTEGER) > 0.5 AS failed,
     count(*) AS run_counts,
     count(*) FILTER (is_failure) AS failure_counts,
     max(attempts) AS attempts,

@@ -4,8 +4,8 @@
 WITH runs AS (
     SELECT job_id, epoch_us(coalesce(started_at, scheduled_time)) // 3600000000 AS hour,
         duration_ms, id NOT IN (SELECT execution_id FROM injections) AS is_real
-    FROM executions
-    WHERE status IN ('success', 'failed', 'unknown')
+    FROM {all_runs}
+    WHERE (is_success OR is_failure)
         AND coalesce(started_at, scheduled_time) >= make_timestamp($since)
         AND coalesce(started_at, scheduled_time) < make_timestamp($until)
         AND ($jobs IS NULL OR list_contains($jobs, job_id))

@@ -2,8 +2,8 @@
 -- $most values, newest first. Manual runs count too, so that a new metric shows as soon as a user tries it.
 WITH runs AS (
     SELECT id, scheduled_time, cpu_ms, peak_memory_bytes
-    FROM executions
-    WHERE job_id = $job_id AND status = 'success' AND id NOT IN (SELECT execution_id FROM injections)
+    FROM {all_runs}
+    WHERE job_id = $job_id AND is_success AND id NOT IN (SELECT execution_id FROM injections)
         AND ($ended_since::BIGINT IS NULL OR completed_at >= make_timestamp($ended_since))
         AND ($ended_until::BIGINT IS NULL OR completed_at < make_timestamp($ended_until))
 ),

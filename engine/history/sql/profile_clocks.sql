@@ -8,9 +8,9 @@ WHERE rowid IN (
     FROM job_versions
     WHERE change IN ('created', 'updated') AND ($job_id IS NULL OR job_id = $job_id)
         AND job_id IN (
-            SELECT job_id FROM executions
+            SELECT job_id FROM {all_runs}
             WHERE raft_index > $after AND raft_index <= $upto
-                AND trigger IN ('schedule', 'event', 'workflow') AND status IN ('success', 'failed', 'unknown')
+                AND trigger IN ('schedule', 'event', 'workflow') AND is_run
         )
 )
 GROUP BY ALL

@@ -7,8 +7,8 @@ WITH reopened AS (
 since AS (SELECT job_id, min(fire_us) AS first_us FROM reopened GROUP BY job_id),
 ran AS (
     SELECT job_id, epoch_us(scheduled_time) AS fire_us, id, false AS is_open
-    FROM executions LEFT JOIN since USING (job_id)
-    WHERE trigger = 'schedule' AND status != 'skipped' AND NOT starts_with(node_id, 'import:')
+    FROM {all_runs} LEFT JOIN since USING (job_id)
+    WHERE trigger = 'schedule' AND is_run AND NOT starts_with(node_id, 'import:')
         AND scheduled_time > make_timestamp(least($at, coalesce(first_us, $at)))
 ),
 parts AS (

@@ -2,27 +2,27 @@
 -- succeeded, a row also has the first later success of this job or of any job on its $host.
 WITH own AS (
     SELECT
-        id, status, job_version, attempts, status_code, duration_ms, started_at, completed_at,
+        id, is_failure, job_version, attempts, status_code, duration_ms, started_at, completed_at,
         coalesce(nullif(error, ''), reason) AS error, cause, cause_line,
-        lead(status) OVER (ORDER BY started_at) AS following
-    FROM executions
+        lead(is_success) OVER (ORDER BY started_at) AS has_recovered
+    FROM {all_runs}
     WHERE job_id = $job_id AND started_at IS NOT NULL
-        AND status IN ('success', 'failed', 'unknown')
+        AND (is_success OR is_failure)
         AND id NOT IN (SELECT execution_id FROM injections)
         AND completed_at >= make_timestamp($since)
 ),
 good AS (
-    SELECT started_at FROM executions
-    WHERE status = 'success' AND started_at IS NOT NULL
+    SELECT started_at FROM {all_runs}
+    WHERE is_success AND started_at IS NOT NULL
         AND completed_at >= make_timestamp($since)
         AND (job_id = $job_id OR ($host <> '' AND starts_with(url, $host)))
 )
 SELECT
     id, job_version, attempts, status_code, duration_ms, error,
     epoch_us(own.started_at), epoch_us(own.completed_at),
-    CASE WHEN following = 'success' THEN epoch_us(good.started_at) END,
+    CASE WHEN has_recovered THEN epoch_us(good.started_at) END,
     coalesce(cause, error), coalesce(cause_line, error)
 FROM own ASOF LEFT JOIN good ON own.completed_at <= good.started_at
-WHERE status <> 'success'
+WHERE is_failure
 ORDER BY own.started_at DESC
 LIMIT $most

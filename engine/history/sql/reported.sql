@@ -2,11 +2,11 @@
 -- succeeded. An end that was not reported does not count as a ping; see `engine/state/rules/pings.py`.
 WITH runs AS (
     SELECT
-        job_id, started_at, completed_at, duration_ms, raft_index, raft_pos, status = 'success' AS is_up,
-        status <> 'skipped' AND NOT contains(error, $unreported) AS is_reported
-    FROM executions
+        job_id, started_at, completed_at, duration_ms, raft_index, raft_pos, is_success AS is_up,
+        is_run AND NOT contains(error, $unreported) AS is_reported
+    FROM {all_runs}
     WHERE job_id IN (SELECT unnest($jobs))
-        AND {outcome} <> 'skipped'
+        AND evaluated > 0
 )
 SELECT
     job_id,

@@ -4,8 +4,8 @@ WITH written AS (
     SELECT
         id, job_id, namespace || '/' || job_name AS job,
         epoch_us(scheduled_time) AS scheduled_us, epoch_us(completed_at) AS completed_us, response
-    FROM executions
-    WHERE list_contains($jobs::VARCHAR[], job_id) AND status = 'success' AND method = 'WRITE' AND attempts > 0
+    FROM {all_runs}
+    WHERE list_contains($jobs::VARCHAR[], job_id) AND is_success AND method = 'WRITE' AND attempts > 0
 )
 SELECT counted.total, page.*
 FROM (SELECT count(*) AS total FROM written) counted

@@ -1,7 +1,6 @@
--- How many scheduled runs of each job ended since $since, and how many of them failed.
-SELECT job_id, count(*), count(*) FILTER (status <> 'success')
-FROM executions
-WHERE completed_at >= make_timestamp($since) AND trigger = 'schedule'
-    AND status IN ('success', 'failed', 'unknown')
+-- The terms of each job's success rate since $since: its evaluated runs, and those that failed or were missed.
+SELECT job_id, sum(evaluated), sum(evaluated) - count(*) FILTER (is_success)
+FROM {runs}
+WHERE completed_at >= make_timestamp($since) AND evaluated > 0
     AND id NOT IN (SELECT execution_id FROM injections WHERE attempt IS NULL AND effect = 'failure')
 GROUP BY job_id

@@ -1,11 +1,11 @@
 -- The outcomes of some jobs' runs in steps of $step microseconds, from $since on.
 SELECT
     (scheduled_us - $since) // $step * $step + $since AS at_us,
-    coalesce(sum(fires) FILTER (status IN ('success', 'failed', 'unknown')), 0)::BIGINT AS runs,
-    count(*) FILTER (status IN ('failed', 'unknown')) AS failed,
+    coalesce(sum(fires) FILTER (is_success OR is_failure), 0)::BIGINT AS runs,
+    count(*) FILTER (is_failure) AS failed,
     coalesce(sum(fires) FILTER (is_missed), 0)::BIGINT AS missed,
     coalesce(
-        sum(fires) FILTER (status IN ('skipped', 'cancelled') AND NOT is_missed AND NOT is_excluded),
+        sum(fires) FILTER (NOT (is_success OR is_failure OR is_missed OR is_excluded)),
         0
     )::BIGINT AS skipped,
     (coalesce(max(lateness_ms) FILTER (trigger = 'schedule'), 0) * 1000)::BIGINT AS late_us
@@ -13,9 +13,9 @@ FROM (
     SELECT
         *,
         epoch_us(scheduled_time) AS scheduled_us,
-        status = 'skipped' AND {reason} = 'too_late' AS is_missed,
-        status = 'skipped' AND list_contains($excluded, {reason}) AS is_excluded
-    FROM executions
+        NOT is_run AND {reason} = 'too_late' AS is_missed,
+        NOT is_run AND list_contains($excluded, {reason}) AS is_excluded
+    FROM {all_runs}
     WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND trigger <> 'backfill'
         AND scheduled_time >= make_timestamp($since) AND scheduled_time < make_timestamp($until)
 )

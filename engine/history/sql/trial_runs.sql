@@ -1,19 +1,18 @@
 -- Counts the records of some jobs whose scheduled times are all within [$since, $until), by job and
--- outcome. A series of skipped times that crosses either end gets a row of its own, with its first
+-- category. A series of skipped times that crosses either end gets a row of its own, with its first
 -- and last time, so that the caller can count the part within. `late_us` is that of all jobs.
 WITH due AS (
     SELECT
         *,
         CASE
-            WHEN status = 'success' THEN 'succeeded'
-            WHEN status IN ('failed', 'unknown') THEN 'failed'
-            WHEN status = 'skipped' AND {reason} = 'too_late' THEN 'missed'
-            WHEN status = 'skipped' AND list_contains($excluded, {reason}) THEN 'excluded'
+            WHEN is_success OR is_failure THEN outcome::VARCHAR
+            WHEN NOT is_run AND {reason} = 'too_late' THEN 'missed'
+            WHEN NOT is_run AND list_contains($excluded, {reason}) THEN 'excluded'
             ELSE 'skipped'
-        END AS outcome,
+        END AS category,
         scheduled_time < make_timestamp($since)
             OR coalesce(scheduled_until, scheduled_time) >= make_timestamp($until) AS crosses
-    FROM executions
+    FROM {all_runs}
     WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND trigger <> 'backfill'
         AND id NOT IN (SELECT unnest($open::VARCHAR[]))
         AND scheduled_time < make_timestamp($until)
@@ -21,7 +20,7 @@ WITH due AS (
 )
 SELECT
     job_id,
-    outcome,
+    category,
     trigger = 'schedule' AS is_scheduled,
     if(crosses, epoch_us(scheduled_time), NULL) AS first_us,
     if(crosses, epoch_us(scheduled_until), NULL) AS last_us,

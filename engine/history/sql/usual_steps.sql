@@ -5,8 +5,8 @@ FROM (
     SELECT s.step, epoch_ms(max(s.completed_at)) - epoch_ms(min(s.started_at)) AS took_ms
     FROM workflow_steps s
     JOIN (
-        SELECT id FROM executions
-        WHERE job_id = $job_id AND status <> 'skipped'
+        SELECT id FROM {all_runs}
+        WHERE job_id = $job_id AND is_run
             AND id NOT IN (SELECT execution_id FROM injections)
         ORDER BY completed_at DESC
         LIMIT 100

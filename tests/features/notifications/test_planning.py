@@ -353,7 +353,9 @@ def test_an_objective_is_missed_when_its_error_budget_is_exhausted() -> None:
     story.tallies = {"job_a": (1_000, 11)}
     story.round()
     assert story.round(GROUP_WAIT_US) == [("ops", "opened")]
-    assert story.incident.cause == "11 of 1,000 runs failed in 30 days, and the objective allows 10"
+    assert story.incident.cause == (
+        "11 of 1,000 runs failed or were missed in 30 days, and the objective allows 10"
+    )
     story.tallies = {"job_a": (1_100, 11)}
     assert story.round(HOUR) == [("ops", "resolved")]
 

@@ -124,6 +124,19 @@ def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) 
     assert table_of(node.pages.open("executions.executions", **params), "runs").ids == runs[2::-1]
 
 
+def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
+    flow = node.client.workflows.create({"name": "release", "nodes": {"ask": {"type": "approval"}}})
+    leader = FakeLeader(node.door)
+    run = node.client.jobs.trigger(flow["id"])["id"]
+    leader.finish()
+    node.client.workflows.reject_step(flow["id"], run, "ask")
+    leader.finish()
+    node.wait_for_history()
+    overview = node.client.overview()
+    assert (overview["counts"]["failed"], overview["attention"]) == (1, [])
+    assert node.door.queries.tallies(0) == {}
+
+
 def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     job = node.create_job("disabled")
     run = node.finished_run(job)

@@ -1,5 +1,6 @@
 """Every surface gives the same figures as pandas, for random histories."""
 
+from contextlib import nullcontext
 from datetime import UTC, datetime
 from random import Random
 
@@ -8,9 +9,16 @@ import pytest
 
 from app.features.assistant.questions.catalog import Catalog
 from app.features.assistant.questions.planner import plan_question
+from app.features.canaries.queries import canary_version_runs
+from app.features.chaos.queries import DueRuns
+from app.features.notifications.conditions import _error_budget_alerts
+from app.features.notifications.rules import rules_of
 from engine.core.clock import DAY_US, HOUR_US, rfc3339
 from engine.history.export.exporter import request_reexport
+from engine.model.jobs.canary import Canary, CanaryRule, TimeTrial
 from engine.model.runs.outcome import STOPPED_SUFFIX
+from engine.state.state import State
+from engine.state.view import View
 from tests.kit.clocks import SetClock
 from tests.kit.door import open_door
 
@@ -26,6 +34,7 @@ ENDINGS = [  # status, reason, outcome
     ("skipped", "missed: the scheduler was down", "missed"),
     ("skipped", "paused by ann", "skipped"),
 ]
+BUDGET_RULE = {"namespace": "shop", "on": ["budget"], "channels": ["ops"]}
 TRIGGERS = ("schedule", "schedule", "manual", "replay", "event", "workflow", "backfill")
 
 
@@ -76,6 +85,37 @@ def figures_of(rows):
     }
 
 
+def rules_with_alerts(door, tallies):
+    view = door.store.view
+    return [
+        rule.key.rpartition("/")[2]
+        for rule in rules_of(view)
+        if any(_error_budget_alerts(view, rule, tallies, NOW_US))
+    ]
+
+
+def check_canary(door, rows):
+    """A canary compares the runs that started, and a trial also the fire times that did not."""
+    rows = rows[rows.trigger.isin(["schedule", "event"]) & (rows.outcome != "skipped")]
+    no_jobs = View(State(), nullcontext())
+    trial = TimeTrial(is_later=True, period_us=DAY_US)
+    for kind, compared in ((None, rows[rows.started_at.notna()]), (trial, rows)):
+        canary = Canary(base=1, version=2, rule=CanaryRule(steps=(50,), trial=kind), begun_us=(0,))
+        # Without the job, a trial does not narrow the runs to the times of its two schedules.
+        runs = canary_version_runs(door.history, no_jobs, rows.job_id.iloc[0], canary)
+        assert len(runs) == compared.fires.sum()
+        assert sum(runs["went_well"].to_pylist()) == (compared.outcome == "succeeded").sum()
+
+
+def check_experiment(door, rows):
+    count = rows[rows.trigger != "backfill"].groupby("outcome").fires.sum()
+    due = DueRuns(door.store.view, door.history, "shop", ["feed"], 0, NOW_US)
+    total, (point,) = due.count([]), due.points(NOW_US)
+    for counted in (total, point):
+        assert (counted.runs - counted.failed, counted.failed) == (count.succeeded, count.failed)
+        assert counted.missed + counted.skipped + total.excluded == count.missed + count.skipped
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_every_surface_agrees_with_pandas(tmp_path, seed):
@@ -95,8 +135,11 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
 
         jobs = {}
         for name in ("feed", "backup"):
-            job = {"name": name, "namespace": "shop", "schedule": "@daily"}
+            job = {"name": name, "namespace": "shop", "schedule": "@daily", "enabled": True}
             jobs[name] = (await call("jobs", job | {"webhook": {"url": "http://x/"}}))["id"]
+        await call(
+            "channels", {"name": "ops", "namespace": "shop", "address": "json://127.0.0.1:9/"}
+        )
         await call("rates", {"name": "calls", "call": 1})
         frame = pd.DataFrame(
             random_history(Random(seed), jobs | {"feed.load": f"{jobs['feed']}.load"})
@@ -131,6 +174,9 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
             for row in reports["weekly"]["sections"][1]["tables"][0]["rows"]
             if row[0] == "shop/feed"
         )
+        tallies = door.queries.tallies(NOW_US - 7 * DAY_US)
+        assert tallies.keys() == set(jobs.values())
+        evaluated, lost = tallies[jobs["feed"]]
         in_week = "in the last 7 days"
         observed = [
             (
@@ -165,6 +211,7 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
                 overview["lateness_ms"]["p95"],
                 headline["weekly", "Lateness P95"],
             ),
+            (feed["rate"], stats["success_rate"], 1 - lost / evaluated),
             (feed["runs"], stats["runs"], by_job[1]),
             (feed["failed"], stats["failed"], by_job[3]),
             (
@@ -181,6 +228,13 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
         ]
         for expected, *actual in observed:
             assert actual == pytest.approx([expected] * len(actual))
+
+        for name, margin in (("met", -0.01), ("unmet", 0.01)):
+            objective = 100 * stats["success_rate"] + margin
+            await call("rules", {"name": name, **BUDGET_RULE, "objective": objective})
+        assert rules_with_alerts(door, {jobs["feed"]: (evaluated, lost)}) == ["unmet"]
+        check_canary(door, frame[frame.job_name == "feed"])
+        check_experiment(door, frame[frame.job_name == "feed"])
 
         automatic = frame.trigger.isin(["schedule", "event", "workflow"])
         expected = figures_of(frame[(frame.job_name == "feed") & automatic])
