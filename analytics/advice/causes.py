@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
+from engine.model.runs.cause import LOG_METHODS
+
 
 class Rule(NamedTuple):
     """A known kind of failure and how to fix it.
@@ -141,7 +143,7 @@ _HTTP_STATUS: Final = re.compile(
 """An HTTP status code in an error message, as commands and imported runs report it."""
 
 
-def rule_for(status_code: int, error: str, cause_line: str = "") -> Rule | None:
+def rule_for(status_code: int, error: str, cause_line: str = "", method: str = "") -> Rule | None:
     """Return the rule that explains a failure, if any. Its cause counts before its error.
 
     >>> rule_for(401, "").category, rule_for(0, "no answer within 30.0 s").category
@@ -151,7 +153,7 @@ def rule_for(status_code: int, error: str, cause_line: str = "") -> Rule | None:
     """
     by_status = _rule_for_status(status_code)
     for text in (cause_line, error):
-        is_log = text != error and "exit status" in error
+        is_log = text != error and method in LOG_METHODS
         for rule in RULES:
             applies = rule.is_conclusive or not (by_status or (is_log and rule.needs_target))
             if applies and re.search(rule.pattern, text, re.IGNORECASE):

@@ -202,7 +202,9 @@ def _is_timeout(failure: FailureRecovery) -> bool:
 def _suggest_by_cause(case: FailingJob) -> Iterator[Repair]:
     """Suggest fixes based on the status codes and causes of the failures."""
     total = len(case.failures)
-    rules = (rule_for(run.status_code, run.error, run.cause_line) for run in case.failures)
+    rules = (
+        rule_for(run.status_code, run.error, run.cause_line, run.method) for run in case.failures
+    )
     for rule, count in Counter(filter(None, rules)).most_common():
         description = f"{rule.description} {count} of {total} failures point to this cause."
         priority: Priority = "medium" if 2 * count >= total else "low"

@@ -124,7 +124,13 @@ class _Evidence:
 
 
 def explain_fire_time(
-    view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: Instant
+    view: View,
+    history: Readable,
+    job_id: JobId,
+    at_us: Instant,
+    now_us: Instant,
+    *,
+    waits_for_slot: bool = False,
 ) -> FireTimeExplanation:
     """Explain why a job did or did not run at a past time, or whether it will in future.
 
@@ -134,6 +140,7 @@ def explain_fire_time(
         job_id: the ID of an existing or deleted job.
         at_us: the time in question, in microseconds UTC.
         now_us: the current time, in microseconds UTC.
+        waits_for_slot: whether the run's attempt is in the queue of the leader's dispatcher.
     """
     changes = changes_around(history, job_id, at_us)
     upto = [change for change in changes if change.at_us <= at_us]
@@ -152,7 +159,7 @@ def explain_fire_time(
         case.schedule = _schedule(view, case.job_at_time, job_id, at_us)
     explanation = (
         _explain_recorded(case)
-        or _explain_unfinished(case)
+        or _explain_unfinished(case, waits_for_slot=waits_for_slot)
         or _explain_not_scheduled(case)
         or _explain_future(case)
         or _explain_unrecorded(case)
@@ -234,12 +241,21 @@ def _covers_moment(case: _Evidence, row: FireTimeDecision) -> bool:
     return case.schedule is not None and case.schedule.next_after(case.at_us - 1) == case.at_us
 
 
-def _explain_unfinished(case: _Evidence) -> FireTimeExplanation | None:
-    for execution in case.view.open_executions(case.job_id):
-        if execution.scheduled_us == case.at_us and execution.trigger is Trigger.SCHEDULE:
-            case.facts += _permit_holders(case.view, execution)
-            return case.explanation(Verdict.OPEN, _describe_unfinished(execution), execution.id)
+def unfinished_run(view: View, job_id: JobId, at_us: Instant) -> Execution | None:
+    """Return the open run that a job's schedule started for a fire time, if there is one."""
+    for execution in view.open_executions(job_id):
+        if execution.scheduled_us == at_us and execution.trigger is Trigger.SCHEDULE:
+            return execution
     return None
+
+
+def _explain_unfinished(case: _Evidence, *, waits_for_slot: bool) -> FireTimeExplanation | None:
+    execution = unfinished_run(case.view, case.job_id, case.at_us)
+    if execution is None:
+        return None
+    case.facts += _permit_holders(case.view, execution)
+    summary = _describe_unfinished(execution, waits_for_slot=waits_for_slot)
+    return case.explanation(Verdict.OPEN, summary, execution.id)
 
 
 def _permit_holders(view: View, execution: Execution) -> Iterator[Fact]:
@@ -253,9 +269,14 @@ def _permit_holders(view: View, execution: Execution) -> Iterator[Fact]:
                 yield Fact(holder.started_us, message)
 
 
-def _describe_unfinished(execution: Execution) -> str:
+def _describe_unfinished(execution: Execution, *, waits_for_slot: bool) -> str:
     if execution.status is Status.RUNNING:
         started = rfc3339(execution.attempt_started_us)
+        if waits_for_slot:
+            return (
+                f"Waits for a slot on {execution.node} since {started}: a limit in "
+                "dispatcher.concurrency, or that of its target, is reached"
+            )
         return f"Running: attempt {execution.attempt} on {execution.node} since {started}"
     if execution.wait_reason is Reason.PREPARATION:
         return "Waits for its inputs and request to be evaluated"

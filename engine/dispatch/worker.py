@@ -171,6 +171,10 @@ class Worker:
         """Number of attempts that are waiting for a slot, the leader's lease or a secret."""
         return len(self._waiting) + len(self._awaiting)
 
+    def is_queued(self, execution_id: ExecutionId) -> bool:
+        """Return whether a run's attempt is waiting for a slot. Any thread may call this."""
+        return execution_id in self._waiting
+
     @property
     def is_behind(self) -> bool:
         """Whether attempts are waiting for a slot or the leader lease, rather than for a vault."""

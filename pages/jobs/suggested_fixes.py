@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
@@ -31,19 +31,7 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
             raise
         st.caption("This node is too old to suggest fixes.")
         return
-    latest = advice["latest"]
-    if latest is None:
-        st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
-        return
-    count = counted(advice["failures"], "failure")
-    ended, why = clock(latest["ended_at"], console.zone_of(job)), plain(failure_text(latest))
-    st.markdown(f"**{count}** in {advice['days']} days, the latest at {ended}: {why}")
-    console.link("Open the failed run", "execution", id=latest["execution_id"])
-    if since := advice.get("succeeded_since"):
-        runs = f"{counted(since['count'], 'run')} {'has' if since['count'] == 1 else 'have'}"
-        succeeded = clock(since["ended_at"], console.zone_of(job))
-        st.success(f"{runs} succeeded since then, most recently at {succeeded}.")
-    _errors(advice)
+    _failures(console, job, advice)
     for index, suggestion in enumerate(advice["suggestions"]):
         with card(suggestion["title"], key=f"repair_{index}"):
             color = COLORS[suggestion["priority"]]
@@ -52,7 +40,8 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
                 if suggestion["of"]
                 else ""
             )
-            st.markdown(f"{share}{plain(suggestion['description'])}")
+            description = localize_timestamps(suggestion["description"], console.zone_of(job))
+            st.markdown(f"{share}{plain(description)}")
             if suggestion["rollback_to"]:
                 label = f"View version {suggestion['rollback_to']}"
                 console.link(label, "job", id=job["id"], job_tab="Versions")
@@ -66,6 +55,22 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
                 )
             ):
                 _plan(console, job, suggestion["change"])
+
+
+def _failures(console: Console, job: types.Job, advice: types.Repairs) -> None:
+    latest = advice["latest"]
+    if latest is None:
+        st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
+        return
+    count = counted(advice["failures"], "failure")
+    ended, why = clock(latest["ended_at"], console.zone_of(job)), plain(failure_text(latest))
+    st.markdown(f"**{count}** in {advice['days']} days, the latest at {ended}: {why}")
+    console.link("Open the failed run", "execution", id=latest["execution_id"])
+    if since := advice.get("succeeded_since"):
+        runs = f"{counted(since['count'], 'run')} {'has' if since['count'] == 1 else 'have'}"
+        succeeded = clock(since["ended_at"], console.zone_of(job))
+        st.success(f"{runs} succeeded since then, most recently at {succeeded}.")
+    _errors(advice)
 
 
 def _errors(advice: types.Repairs) -> None:

@@ -212,7 +212,7 @@ class Door:
                 opener=opener,
                 logs=run_logs.LogStore(cluster.data_dir / run_logs.FOLDER, self.clock),
                 feed=SimpleNamespace(),
-                worker=SimpleNamespace(in_flight=0),
+                worker=SimpleNamespace(in_flight=0, is_queued=lambda _: False),
                 create_worker=self._make_worker,
             ),
             scheduler=SimpleNamespace(

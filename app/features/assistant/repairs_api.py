@@ -35,7 +35,9 @@ from app.writes.job_refs import lookup_job, similar_jobs
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.recoveries import FailureRecovery, failures_of
+from engine.model.jobs.health import Health
 from engine.model.jobs.job import Job
+from engine.model.runs.reason import Reason
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
@@ -46,6 +48,11 @@ ERRORS_MAX: Final = 5
 CONTEXT_MAX: Final = 10_000
 WORDS_MAX: Final = 10
 """How many words of a description are compared with the names of jobs."""
+MISSED_TITLES: Final = {
+    Reason.DEPENDENCY: "Repair the job that it depends on",
+    Reason.TOO_LATE: "Make up for the outage",
+    Reason.TARGET: "Check why the target accepts no runs",
+}
 _CODE: Final = re.compile(r"\b[45]\d\d\b")
 _NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
 _SUBJECT: Final = re.compile(rf"({_NAME.pattern}) (?:keeps? )?fail")
@@ -153,7 +160,11 @@ def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> 
         runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
         hours = Runs.of_table(services.queries.job_hours(job.id, HOURS_MAX), job.spec.timezone)
         case = FailingJob(spec=job.spec, runs=runs, hours=hours, failures=failures)
-        suggestions = [*_shared_incident_repairs(services, job), *repairs(case)]
+        suggestions = [
+            *_missed_repairs(services, job),
+            *_shared_incident_repairs(services, job),
+            *repairs(case),
+        ]
         shift = case.baseline.describe_shift()
     rule = rule_for(reported.status_code, reported.error)
     if rule and all(repair.title != rule.title for repair in suggestions):
@@ -175,6 +186,22 @@ def _host_prefix(job: Job) -> str:
     """Return the URL prefix shared by all jobs that call the same host as this job."""
     parts = urlsplit(job.spec.url)
     return f"{parts.scheme}://{parts.netloc}/" if parts.netloc else ""
+
+
+def _missed_repairs(services: Services, job: Job) -> list[Repair]:
+    """Point out why a job whose health is `missed` did not run."""
+    if services.view.health(job, services.clock.now_us()) is not Health.MISSED:
+        return []
+    runs, _, _ = services.queries.executions(job_id=job.id, outcome="missed", limit=1)
+    if not runs:
+        return []
+    run = runs[0]
+    title = MISSED_TITLES.get(run["reason_code"], "Remove what keeps it from running")
+    if job.spec.runs_elsewhere:
+        title = "Check the system that sends its pings"
+    fire_time = run["scheduled_until"] or run["scheduled_time"]
+    description = f"The run for {fire_time} did not take place ({run['reason']})."
+    return [Repair(title, description, "missed", "high", 0, 0)]
 
 
 def _shared_incident_repairs(services: Services, job: Job) -> list[Repair]:
@@ -199,7 +226,7 @@ def _later_successes(
     """Return a job's successful runs that ended after all of its failures, or None."""
     since_us = max(failure.ended_us for failure in failures) + 1
     runs, _, count = services.queries.executions(
-        job_id=job.id, status="success", since_us=since_us, limit=1
+        job_id=job.id, outcome="succeeded", since_us=since_us, limit=1
     )
     if not runs:
         return None
@@ -218,7 +245,9 @@ def _failure_groups(failures: Sequence[FailureRecovery]) -> list[FailureGroup]:
             "status_code": latest.status_code,
             "count": 1 + len(earlier),
             "execution_id": latest.id,
-            "has_rule": rule_for(latest.status_code, latest.error, latest.cause_line) is not None,
+            "has_rule": bool(
+                rule_for(latest.status_code, latest.error, latest.cause_line, latest.method)
+            ),
         }
         for latest, *earlier in list(groups.values())[:ERRORS_MAX]
     ]

@@ -15,7 +15,9 @@ FEATURE = Feature(
         Routes("edit_api:router"),
         Routes("schedules_api:router", under=("/api/v1/schedules",)),
         Routes("bulk_api:router", under=("/api/v1/bulk",)),
+        Routes("internal_api:router", under=("/internal/slot-wait",)),
     ),
+    public_paths=("/internal/slot-wait",),
     commands=(
         Command("job", "cli:app", Heading.OPERATE),
         Command("job bulk", "bulk_cli:app", aliases=("bulk",)),

@@ -22,12 +22,13 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     instant,
+    node_of,
     parse_tag_filters,
     services_of,
     window_us,
 )
 from app.api.envelope import Envelope, documents, errors, json_body
-from app.api.fire_time_explanations import explain_fire_time
+from app.api.fire_time_explanations import explain_fire_time, unfinished_run
 from app.api.fire_times import past_fires, timing_document, why_document
 from app.api.job_lookup import find_job
 from app.api.paging import decode_cursor, encode_cursor
@@ -48,7 +49,7 @@ from app.features.jobs.schemas import (
 )
 from app.features.jobs.schemas import Why as WhyShape
 from engine.core import limits
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import ChronosError, InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.health import Health, HealthName
 from engine.model.jobs.job import Job as StoredJob
@@ -365,10 +366,31 @@ async def explain_job(
     now = services.clock.now_us()
     moment = instant(at, "at") if at else services.view.fires(job).last_before(now + 1) or now
     await catch_up(services)
+    is_queued = await _waits_for_slot(request, job.id, moment)
     explanation = await run_in_threadpool(
-        explain_fire_time, services.view, services.history, job.id, moment, now
+        explain_fire_time,
+        services.view,
+        services.history,
+        job.id,
+        moment,
+        now,
+        waits_for_slot=is_queued,
     )
     return fetched(request, cast(WhyShape, {"job_id": job.id, **why_document(explanation)}))
+
+
+async def _waits_for_slot(request: Request, job_id: str, fire_us: int) -> bool:
+    """Return whether a fire time's attempt has begun, but is still in the leader's queue."""
+    node = node_of(request)
+    run = unfinished_run(node.view, job_id, fire_us)
+    if run is None or run.wait_reason:
+        return False
+    try:
+        return await node.leader_state(
+            f"/internal/slot-wait?run={run.id}", lambda: node.dispatch.worker.is_queued(run.id)
+        )
+    except ChronosError:  # there is no leader, or it runs an earlier release
+        return False
 
 
 @router.get("/{ref:jobref}/stats", responses=errors(400, 404))

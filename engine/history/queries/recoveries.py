@@ -27,6 +27,7 @@ class FailureRecovery(NamedTuple):
     good_us: Instant | None
     cause: str = ""
     cause_line: str = ""
+    method: str = ""
 
 
 def failures_of(

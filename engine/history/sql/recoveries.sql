@@ -3,7 +3,7 @@
 WITH own AS (
     SELECT
         id, is_failure, job_version, attempts, status_code, duration_ms, started_at, completed_at,
-        coalesce(nullif(error, ''), reason) AS error, cause, cause_line,
+        coalesce(nullif(error, ''), reason) AS error, cause, cause_line, method,
         lead(is_success) OVER (ORDER BY started_at) AS has_recovered
     FROM {all_runs}
     WHERE job_id = $job_id AND started_at IS NOT NULL
@@ -21,7 +21,7 @@ SELECT
     id, job_version, attempts, status_code, duration_ms, error,
     epoch_us(own.started_at), epoch_us(own.completed_at),
     CASE WHEN has_recovered THEN epoch_us(good.started_at) END,
-    coalesce(cause, error), coalesce(cause_line, error)
+    cause, cause_line, coalesce(method, '')
 FROM own ASOF LEFT JOIN good ON own.completed_at <= good.started_at
 WHERE is_failure
 ORDER BY own.started_at DESC
