@@ -16,7 +16,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import localize_timestamps, plain, status_badge
+from app.console.widgets.format import full_reason, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 from pages.executions.failure import show_cause, show_new_lines
@@ -194,7 +194,7 @@ def _cancel(console: Console, identity: str) -> None:
 def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
     """Show a run's status and the reason for it, the cause of a failure, and any warnings."""
     error = execution["error"]
-    reason = (execution["reason"] or "").removeprefix("its attempt failed, the last with: ")
+    reason = full_reason(execution)
     if error and error in reason:
         error, reason = reason, ""
     zone, has_failed = console.zone_of(execution), execution["status"] in FAILED

@@ -19,7 +19,7 @@ from app.console.table import (
     text,
 )
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, without_ids
+from app.console.widgets.format import clock
 from app.console.widgets.layout import empty_state, header, unreachable
 from engine.core.english import counted
 
@@ -149,7 +149,7 @@ def _table(console: Console, feed: Feed) -> None:
         Column("Namespace", itemgetter("namespace"), is_minor=True),
         Column("Status", lambda row: badge(row["status"]) if row["status"] else None),
         Column("Attempt", lambda row: row["attempt"] or None, style="number", is_minor=True),
-        Column("Details", lambda row: without_ids(row["text"]), style="prose"),
+        Column("Details", lambda row: row["text"], style="prose"),
         Column("By", lambda row: row["actor"] or row["node_id"], is_minor=True),
     ]
     table(

@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import localize_timestamps, plain, status_badge
+from app.console.widgets.format import full_reason, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import show_file_problems
 from app.features.replay.downloads import download_session
@@ -76,12 +76,16 @@ def _replay(console: Console, session: ReplaySession) -> None:
     run, other = position["execution"], st.query_params.get("other", "")
     with top:
         _header(console, session, position)
-        reason = localize_timestamps(str(run["reason"] or ""), console.zone)
-        reason = reason.removeprefix("its attempt failed, the last with: ")
+        has_failed = str(run["status"]) in FAILED
+        detail = (
+            console.client.executions.read(session.run_id)
+            if has_failed and session.run_id
+            else None
+        )
+        reason = localize_timestamps(full_reason(detail or run), console.zone)
         status = run["status"] if str(run["status"]).isalpha() else "unknown"  # a file is untrusted
         st.markdown(f"{status_badge(status)} &nbsp; {plain(reason)}")
-        if status in FAILED and session.run_id:
-            detail = console.client.executions.read(session.run_id)
+        if detail:
             show_cause(detail)
             show_new_lines(console, detail)
         elif line := run.get("cause_line"):

@@ -36,7 +36,7 @@ _BADGES: Final = {
 }
 _MARKDOWN_CHARACTERS: Final = re.compile(r"([\\`*_{}\[\]()<>#+\-.!|~$:])")
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
-_OVERLAP: Final = re.compile(r"concurrency: execution \S+ is still open")
+
 _TIME_UNITS: Final = ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s"))
 
 
@@ -87,12 +87,16 @@ def cause(run: Mapping[str, Any], zone: str) -> str:
     'HTTP 503'
     >>> cause({"status": "skipped", "error": "", "reason": "paused by ann"}, "UTC")
     'paused by ann'
+    >>> cause({"status": "skipped", "reason": "exe_1a is open", "reason_code": "overlap"}, "UTC")
+    'the run before was still open'
     >>> label = {"experiment": "shop/slow", "effect": "delay"}
     >>> cause({"status": "success", "error": "", "reason": "", "injected": label}, "UTC")
     'delayed by experiment shop/slow'
     """
     detail = run["error"] if run["status"] == "failed" else run["reason"]
-    text = localize_timestamps(without_ids(detail or run["reason"] or run["error"]), zone)
+    if run["status"] == "skipped" and run.get("reason_code") in ("overlap", "overrun"):
+        detail = "the run before was still open"
+    text = localize_timestamps(detail or run["reason"] or run["error"], zone)
     return " · ".join(filter(None, (injected(run), text)))
 
 
@@ -105,13 +109,16 @@ def injected(run: Mapping[str, Any]) -> str:
     return f"{verb} by experiment {label['experiment']}"
 
 
-def without_ids(reason: str) -> str:
-    """Rewrite a skip reason for display, replacing the run ID with a plain phrase.
+def full_reason(run: Mapping[str, Any]) -> str:
+    """Return a run's reason. After a single failed attempt, it starts at the run's error.
 
-    >>> without_ids("one fire time: concurrency: execution exe_1a is still open")
-    'one fire time: the run before was still open'
+    >>> run = {"status": "failed", "attempts": 1, "error": "HTTP 404"}
+    >>> full_reason(run | {"reason": "it failed with HTTP 404; not tried again"})
+    'HTTP 404; not tried again'
     """
-    return _OVERLAP.sub("the run before was still open", reason)
+    reason, error = str(run["reason"] or ""), run.get("error")
+    is_single = run["status"] == "failed" and run.get("attempts") == 1
+    return reason[reason.index(error) :] if is_single and error and error in reason else reason
 
 
 def format_time_range(since: str, until: str, zone: str) -> str:

@@ -99,12 +99,8 @@ def _parts(recording: Recording) -> dict[str, _Fields]:
             fields |= {name: _Field(value, step.number) for name, value in values.items()}
     if any("error" in fields for name, fields in parts.items() if name):
         del parts[""]["error"]  # a workflow's error repeats that of its step
-    # The run's cause is its own, or that of the workflow step with which its error begins.
-    blamed = last.error.partition(": ")[0] if len(parts) > 1 else ""
-    line = recording.execution["cause_line"]
-    return {
-        name: _with_output(fields, line if name == blamed else "") for name, fields in parts.items()
-    }
+    parts[""]["cause_line"] = _Field(recording.execution["cause_line"])
+    return {name: _with_output(fields) for name, fields in parts.items()}
 
 
 def _values(kind: str, detail: Mapping[str, Any], output: str) -> dict[str, Any]:
@@ -125,13 +121,14 @@ def _values(kind: str, detail: Mapping[str, Any], output: str) -> dict[str, Any]
     return {**detail, "output": output} if kind == "response" else dict(detail)
 
 
-def _with_output(fields: _Fields, cause_line: str) -> _Fields:
+def _with_output(fields: _Fields) -> _Fields:
     """Parse the output for comparison by member, and add the cause if the work failed."""
     if "output" not in fields:
         return fields
     text, step = fields["output"]
     method = fields.get("method", _Field("")).value
     error = fields.get("error", _Field()).value
+    cause_line = fields.get("cause_line", _Field()).value
     line = error and beyond_error(error, cause_line or cause_in_response(error, text, method).line)
     return fields | {
         "output": _Field(parse_json_body(text) or None, step),

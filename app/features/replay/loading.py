@@ -87,6 +87,7 @@ def _result(step: PastStep, run: Mapping[str, Any] | None, started_us: int) -> d
         "workflow_step": step.node if step.item is None else f"{step.node}[{step.item}]",
         "outcome": step.status,
         "note" if step.mark else "error": recorded.get("error", {}).get("error") or step.error,
+        "cause_line": redact_recorded_text(run["cause_line"]) if run else "",
         "status": response.get("status") or None,
         "exit_status": response.get("exit_status"),
         "attempts": step.attempts or None,
