@@ -51,15 +51,22 @@ def render(console: Console) -> None:
     with header(f"Rerun {job['name']} with changes", f"based on run {identity}"):
         if st.button("Open run", icon=":material/receipt_long:", key="open_execution"):
             console.go("execution", id=identity)
-    left, right = st.columns([3, 2])
-    with left, card("Request", "the job itself is not changed", key="again_form"):
-        if protocol:
-            requested = _options(console, identity, original, job, protocol)
-        else:
-            requested = _form(identity, original, job)
     unchanged = console.client.jobs.replay_execution(job["id"], identity, dry_run=True)
-    sent: Mapping[str, Any] = unchanged["request"] or {}
-    usual = {**sent, "timeout": job["timeout"]}
+    usual: dict[str, Any] = {**(unchanged["request"] or {}), "timeout": job["timeout"]}
+    # A form that outlived an edit of the job would send the old values as changes.
+    target = job.get("webhook"), job.get("dispatch"), job["timeout"]
+    form = f"{identity}_{hash(str(target))}"
+    left, right = st.columns([3, 2])
+    with (
+        left,
+        card(
+            "Request", "from the job's current definition, which is not changed", key="again_form"
+        ),
+    ):
+        if protocol:
+            requested = _options(console, form, usual, job, protocol)
+        else:
+            requested = _form(form, usual)
     change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
     with right, card("Differences", "from the original request", key="again_differences"):
         if change is None:
@@ -77,15 +84,14 @@ def _protocol(console: Console, job: types.Job) -> types.ProtocolOfJobs | None:
 
 def _options(
     console: Console,
-    identity: str,
-    original: types.ExecutionDetail,
+    form: str,
+    usual: Mapping[str, Any],
     job: types.Job,
     protocol: types.ProtocolOfJobs,
 ) -> dict[str, Any]:
-    """Show a form for a non-HTTP protocol's options, filled with what the run sent."""
-    before = str((original["change"] or {}).get("timeout", job["timeout"]))
-    timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
-    typed = OptionsDraft(f"again_{identity}", _sent_options(original["request"] or {}, protocol))
+    """Show a form for a non-HTTP protocol's options, filled with what the job sends."""
+    timeout = st.text_input("Timeout", usual["timeout"], key=f"again_timeout_{form}", width=110)
+    typed = OptionsDraft(f"again_{form}", _sent_options(usual, protocol))
     requested = options_form(console, protocol, typed, job["namespace"], SERVER_OPTIONS)
     return {**requested, "timeout": timeout.strip()}
 
@@ -119,25 +125,23 @@ def _changed_options(
     return top_level | ({"options": changed} if changed else {})
 
 
-def _form(identity: str, original: types.ExecutionDetail, job: types.Job) -> dict[str, Any]:
-    """Show a form for an HTTP request, filled with what the run sent. Headers are raw text."""
-    sent: Mapping[str, Any] = original["request"] or {}
-    before = str((original["change"] or {}).get("timeout", job["timeout"]))
-    method = sent.get("method") or "GET"
+def _form(form: str, usual: Mapping[str, Any]) -> dict[str, Any]:
+    """Show a form for an HTTP request, filled with what the job sends. Headers are raw text."""
+    method = usual.get("method") or "GET"
     with st.container(horizontal=True, vertical_alignment="bottom"):
         chosen = st.selectbox(
-            "Method", METHODS, METHODS.index(method), key=f"again_method_{identity}", width=120
+            "Method", METHODS, METHODS.index(method), key=f"again_method_{form}", width=120
         )
-        url = st.text_input("URL", sent.get("url", ""), key=f"again_url_{identity}")
-        timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
+        url = st.text_input("URL", usual.get("url", ""), key=f"again_url_{form}")
+        timeout = st.text_input("Timeout", usual["timeout"], key=f"again_timeout_{form}", width=110)
     headers = st.text_area(
         "Headers, one per line",
-        pairs_text(sent.get("headers") or {}),
-        key=f"again_headers_{identity}",
+        pairs_text(usual.get("headers") or {}),
+        key=f"again_headers_{form}",
         placeholder=EXAMPLE,
         height=110,
     )
-    body = st.text_area("Body", sent.get("body", ""), key=f"again_body_{identity}", height=220)
+    body = st.text_area("Body", usual.get("body", ""), key=f"again_body_{form}", height=220)
     st.caption("`***` is a redacted secret. Leave it unchanged to use the stored value.")
     return {
         "url": url.strip(),
