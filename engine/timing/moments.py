@@ -40,7 +40,14 @@ _ABSOLUTE: Final = re.compile(
 )
 
 
-def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "moment") -> Instant:
+def parse_moment(
+    text: str,
+    zone: str | None,
+    now_us: Instant,
+    field: str = "moment",
+    *,
+    looks_ahead: bool = False,
+) -> Instant:
     """Parse a human-written time into an instant.
 
     A time without a date means today. A weekday, or a date without a year, means the most recent
@@ -51,6 +58,8 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
     >>> now = 1_795_617_000_000_000  # 2026-11-25T14:30:00Z
     >>> rfc3339(parse_moment("yesterday 02:00", "Europe/Berlin", now))
     '2026-11-24T01:00:00Z'
+    >>> [rfc3339(parse_moment(day, "UTC", now, looks_ahead=True)) for day in ("Monday", "4 Jan")]
+    ['2026-11-30T00:00:00Z', '2027-01-04T00:00:00Z']
 
     Args:
         text: the user's input.
@@ -58,6 +67,7 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
             zone.
         now_us: the current time, in microseconds UTC.
         field: the field name to report in an error.
+        looks_ahead: whether a weekday, or a date without a year, means the next such day.
 
     Raises:
         InvalidDocument: the text is not a valid time.
@@ -68,7 +78,7 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
         return from_datetime(
             _parse_rfc3339(normalized)
             or _parse_relative(normalized, now_us)
-            or _parse_absolute(normalized, tz, now_us)
+            or _parse_absolute(normalized, tz, now_us, looks_ahead=looks_ahead)
         )
     except _Contradiction as error:
         reason = str(error)
@@ -102,7 +112,9 @@ def _parse_relative(text: str, now_us: Instant) -> datetime | None:
     return now + span if match["ahead"] else now - span
 
 
-def _parse_absolute(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
+def _parse_absolute(
+    text: str, tz: tzinfo | None, now_us: Instant, *, looks_ahead: bool
+) -> datetime:
     """Parse a day, a time or both, with an optional time zone."""
     match = _ABSOLUTE.fullmatch(text)
     if match is None or not text:
@@ -110,7 +122,7 @@ def _parse_absolute(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
     name = match["zone"] or ""
     if "/" in name or name.upper() in ("UTC", "GMT"):
         tz, name = ZoneInfo(name), ""
-    day = _day(match, to_datetime(now_us).astimezone(tz).date())
+    day = _day(match, to_datetime(now_us).astimezone(tz).date(), looks_ahead=looks_ahead)
     time_of_day = (
         time.fromisoformat(f"{match['hour']:0>2}:{match['rest']}") if match["hour"] else time()
     )
@@ -129,7 +141,7 @@ def _parse_phrase(text: str, now: datetime) -> datetime:
     return parse_start(text, now)
 
 
-def _day(match: re.Match[str], today: date) -> date:
+def _day(match: re.Match[str], today: date, *, looks_ahead: bool) -> date:
     if match["named"]:
         return today + timedelta(days=_NAMED[match["named"].lower()])
     if match["iso"]:
@@ -137,10 +149,15 @@ def _day(match: re.Match[str], today: date) -> date:
     weekday = SHORT_WEEKDAYS.index(match["weekday"][:3].lower()) if match["weekday"] else None
     number, month = match["day"] or match["day_after"], match["month"] or match["month_first"]
     if number is None:
-        return today if weekday is None else today - timedelta((today.weekday() - weekday) % 7)
+        if weekday is None:
+            return today
+        latest = today - timedelta((today.weekday() - weekday) % 7)
+        return latest + timedelta(weeks=1) if looks_ahead else latest
     month_number = MONTH_WORDS.index(month[:3].lower()) + 1
     day = date(int(match["year"] or today.year), month_number, int(number))
-    if day > today and not match["year"]:
+    if looks_ahead and day < today and not match["year"]:
+        day = day.replace(year=day.year + 1)
+    elif not looks_ahead and day > today and not match["year"]:
         day = day.replace(year=day.year - 1)
     if weekday not in (None, day.weekday()):
         raise _Contradiction(f"the weekday does not match the date: {day} is a {day:%A}")

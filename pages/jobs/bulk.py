@@ -61,7 +61,6 @@ ACTIONS: Final = (
         past="paused",
         needs="pause:create",
         effect="Scheduled runs are skipped during the pause, with your note as the reason.",
-        options=lambda: {"pause": length_and_note("bulk_pause")},
     ),
     BulkAction(
         label="Resume",
@@ -166,18 +165,23 @@ def _confirm(console: Console, action: BulkAction, items: list[Item]) -> Result 
         return _run_one(console, items[0])
     if action.do == "resume":
         _describe_pauses(items)
-    options = action.options()
+    options = _pause_options(console) if action.do == "pause" else action.options()
     st.caption(action.effect)
     if options is None:
         return None
     request = cast("types.BulkRequest", _request(action.do, items) | options)
     if action.needs == "job:update":
         return _confirm_edit(console, action, request)
-    label = pause_label(options["pause"]) if action.do == "pause" else action.label
+    label = pause_label(options["pause"], console.zone) if action.do == "pause" else action.label
     is_clicked = st.button(
         f"{label} · {counted(len(items), 'job')}", type="primary", key="table_confirm"
     )
     return _send(console, request, action.past, items) if is_clicked else None
+
+
+def _pause_options(console: Console) -> dict[str, Any] | None:
+    pause = length_and_note("bulk_pause", console.zone)
+    return None if pause is None else {"pause": pause}
 
 
 def _confirm_edit(

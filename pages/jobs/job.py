@@ -12,6 +12,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, health_label, plain, status_badge
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.live import live
 from app.console.widgets.pauses import pause_banner, pause_button
 from app.console.widgets.run_inputs import changed_inputs
 from app.console.widgets.suspension import suspension_notice
@@ -22,6 +23,7 @@ from pages.jobs.definition import definition_tab, editable_fields, find_job, pro
 from pages.jobs.deleted_job import deleted_job_page
 from pages.jobs.job_template import template_dialog
 from pages.jobs.overview_tab import overview_tab
+from pages.jobs.prerequisites import blocking_prerequisite
 from pages.jobs.review import review_notice
 from pages.jobs.runs_tab import runs_tab
 from pages.jobs.statistics_tab import statistics_tab
@@ -65,9 +67,8 @@ def render(console: Console) -> None:
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
     with header(job["name"], f"{schedule_text} · {job['schedule']}{dialect}"):
         _actions(console, job)
-    with st.container(horizontal=True, vertical_alignment="center", gap="small"):
-        st.markdown(_badges(job), width="content")
-        _last_change(console, job)
+    events = {"q": job["name"], "namespace": job["namespace"]}
+    live("job_state", lambda: _state(console, job["id"]), events=events)
     suspension_notice(job)
     review_notice(console, job)
     pause_banner(console, job)
@@ -75,9 +76,21 @@ def render(console: Console) -> None:
     _tabs(console, job)
 
 
-def _badges(job: types.Job) -> str:
+def _state(console: Console, job_id: str) -> None:
+    """Show the line below the title. It reads the job again, because runs change its health."""
+    job = find_job(console, job_id)
+    if job is None:
+        st.rerun()
+    with st.container(horizontal=True, vertical_alignment="center", gap="small"):
+        st.markdown(_badges(console, job), width="content")
+        _last_change(console, job)
+
+
+def _badges(console: Console, job: types.Job) -> str:
     """Return a job's state, namespace, tags and description as one line of Markdown."""
     state = status_badge(health_label(job) or ("enabled" if job["enabled"] else "disabled"))
+    if job.get("health") == "healthy" and blocking_prerequisite(console, job):
+        state = ":orange-badge[cannot run yet]"
     namespace = f":gray-badge[:material/folder: {plain(job['namespace'])}]"
     tags = [f":gray-badge[{plain(f'{key}:{value}')}]" for key, value in job["tags"].items()]
     return " ".join([state, namespace, *tags, "&nbsp;", plain(job["description"])])

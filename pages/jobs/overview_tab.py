@@ -36,7 +36,7 @@ from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.metric_charts import metric_charts
 from pages.jobs.notices import notices_card
 from pages.jobs.placement import show_placement
-from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
+from pages.jobs.prerequisites import blocking_prerequisite, show_prerequisite
 from pages.triggers.job_trigger import new_trigger_button
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ FIGURES_SQL: Final = """count(*) FILTER (is_run) AS runs,
 
 def overview_tab(console: Console, job: types.Job) -> None:
     """Show the summary of a job, its triggers and its comments."""
-    missing = None if job["last_status"] == "success" else missing_prerequisite(console, job)
+    missing = blocking_prerequisite(console, job)
     if missing:
         show_prerequisite(missing)
     if job.get("ping"):

@@ -67,6 +67,11 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
     return None
 
 
+def blocking_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisite | None:
+    """Return what a saved job lacks, unless its latest run shows that it can run."""
+    return None if job["last_status"] == "success" else missing_prerequisite(console, job)
+
+
 def _missing_worker(console: Console, labels: Mapping[str, str], mode: str) -> Prerequisite | None:
     for worker in console.client.list_workers()["workers"]:
         if worker["state"] == "ready" and labels.items() <= worker["labels"].items():

@@ -114,19 +114,20 @@ def _form(console: Console) -> None:
         kind = st.selectbox("Scope", list(SCOPES), format_func=SCOPES.__getitem__, key="pause_kind")
         value = _scope_input(console, kind)
         start = moment_field("From", console.zone, key="pause_from")
-        document = length_and_note("pause")
-        document |= {"from": start} if start else {}
+        document = length_and_note("pause", console.zone)
+        bounds = {"from": start} if start else {}
         if kind == "tag" and console.namespace:
-            document["namespace"] = console.namespace
+            bounds["namespace"] = console.namespace
             st.caption(f"Only jobs in the namespace `{console.namespace}` are paused.")
-        if st.button(
-            pause_label(document),
+        is_clicked = st.button(
+            pause_label(document, console.zone),
             type="primary",
             icon=":material/pause:",
-            disabled=start is None or not value,
+            disabled=start is None or document is None or not value,
             key="pause_create",
-        ):
-            pause_jobs(console, {"scope": value, **document})
+        )
+        if is_clicked and document is not None:
+            pause_jobs(console, {"scope": value, **bounds, **document})
 
 
 def _scope_input(console: Console, kind: str) -> str:

@@ -32,12 +32,12 @@ def moment_field(label: str, zone: str, *, placeholder: str = "now", **options: 
     return read_moment(text, zone)
 
 
-def read_moment(text: str | None, zone: str) -> str | None:
+def read_moment(text: str | None, zone: str, *, looks_ahead: bool = False) -> str | None:
     """Convert a typed time to RFC 3339. If it is invalid, show why and return None."""
     if not text or not text.strip():
         return ""
     try:
-        time_us = parse_moment(text, zone, SystemClock().now_us())
+        time_us = parse_moment(text, zone, SystemClock().now_us(), looks_ahead=looks_ahead)
     except InvalidDocument as error:
         problem = error.problems[0]
         st.markdown(f":red[{plain(problem.reason)}]: write one {plain(problem.hint)}")

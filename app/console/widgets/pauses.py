@@ -10,6 +10,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
+from app.console.widgets.moments import read_moment
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -21,6 +22,7 @@ PAUSE_DURATIONS: Final = {
     "1d": "1 day",
     "7d": "7 days",
 }
+CHOSEN_END: Final = "until a time"
 OPEN_END: Final = "until resumed"
 
 
@@ -80,24 +82,38 @@ def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
         st.rerun()
 
 
-def length_and_note(name: str) -> dict[str, str]:
-    """Show the duration and note fields of a pause, and return them as document fields."""
+def length_and_note(name: str, zone: str) -> dict[str, str] | None:
+    """Show a pause's length and note. Return its document fields, or None if they lack the end."""
     length = st.pills(
-        "Duration", [*PAUSE_DURATIONS, OPEN_END], default="1h", required=True, key=f"{name}_for"
+        "Duration",
+        [*PAUSE_DURATIONS, CHOSEN_END, OPEN_END],
+        default="1h",
+        required=True,
+        key=f"{name}_for",
     )
+    until = None
+    if length == CHOSEN_END:
+        text = st.text_input(f"Until ({zone})", placeholder="Monday 09:00", key=f"{name}_until")
+        until = read_moment(text, zone, looks_ahead=True)
     note = st.text_input(
         "Note", placeholder="The reason, visible to all users", key=f"{name}_note", max_chars=200
     )
     document = {"note": note} if note else {}
+    if length == CHOSEN_END:
+        return document | {"until": until} if until else None
     return document if length == OPEN_END else document | {"for": length}
 
 
-def pause_label(document: Mapping[str, str]) -> str:
+def pause_label(document: Mapping[str, str] | None, zone: str) -> str:
     """Return the label of the button that creates a pause, which says when the pause ends.
 
-    >>> pause_label({"for": "1h"}), pause_label({})
+    >>> pause_label({"for": "1h"}, "UTC"), pause_label({}, "UTC")
     ('Pause for 1 hour', 'Pause until resumed')
     """
+    if document is None:
+        return f"Pause {CHOSEN_END}"
+    if "until" in document:
+        return f"Pause until {clock(document['until'], zone)}"
     length = document.get("for")
     return f"Pause for {PAUSE_DURATIONS[length]}" if length else f"Pause {OPEN_END}"
 
@@ -105,7 +121,10 @@ def pause_label(document: Mapping[str, str]) -> str:
 def pause_button(console: Console, job: Mapping[str, Any]) -> None:
     """Show the button that pauses a job for a chosen duration."""
     with st.popover("Pause", icon=":material/pause:", key="job_pause"):
-        document = length_and_note("job_pause")
+        zone = console.zone_of(job)
+        document = length_and_note("job_pause", zone)
         key = subject_key("job_pause_now", job["id"])
-        if st.button(pause_label(document), type="primary", key=key):
+        label = pause_label(document, zone)
+        is_clicked = st.button(label, type="primary", key=key, disabled=document is None)
+        if is_clicked and document is not None:
             pause_jobs(console, {"scope": f"job:{job['id']}", **document})

@@ -1,5 +1,6 @@
 // Notifies its fragment of changes, at most every `data.pace` ms, and not while the tab is hidden or
-// the user's input is being handled. Each element has one event stream for its lifetime.
+// the user's input is being handled. Elements with the same URL share a connection, because browsers allow few.
+const connections = new Map()
 const streams = new WeakMap()
 const INPUT_PAUSE_MS = 1000
 const RETRY_MS = 100
@@ -9,14 +10,22 @@ for (const type of ["pointermove", "pointerdown", "pointerup", "keydown", "popst
   addEventListener(type, () => (lastInput = performance.now()), { capture: true })
 }
 
+function connect(url) {
+  const source = new EventSource(url)
+  const listeners = new Set()
+  source.onmessage = () => listeners.forEach((stream) => stream.schedule())
+  return { source, listeners }
+}
+
 class Stream {
   constructor(url) {
     this.url = url
     this.page = location.pathname
     this.notifiedAt = 0
     this.waiting = null
-    this.source = new EventSource(url)
-    this.source.onmessage = () => this.schedule()
+    if (!connections.has(url)) connections.set(url, connect(url))
+    this.connection = connections.get(url)
+    this.connection.listeners.add(this)
     this.shown = () => !document.hidden && this.missed && this.schedule()
     document.addEventListener("visibilitychange", this.shown)
   }
@@ -51,7 +60,11 @@ class Stream {
   close() {
     clearTimeout(this.waiting)
     document.removeEventListener("visibilitychange", this.shown)
-    this.source.close()
+    const { source, listeners } = this.connection
+    if (listeners.delete(this) && !listeners.size) {
+      source.close()
+      connections.delete(this.url)
+    }
   }
 }
 
