@@ -129,10 +129,10 @@ def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> No
 def test_run_again_sends_only_what_was_changed_and_shows_the_differences(node: PageNode) -> None:
     run = node.finished_run(node.create_job("changed"))
     app = node.pages.open("executions.again", id=run)
-    field(app, "Headers, one per line").set_value("X-Team data").run()
+    app.text_area[0].set_value("X-Team data").run()
     assert "has no colon" in texts(app)
     assert not [label for label in buttons(app) if label.startswith("Run")]
-    field(app, "Headers, one per line").set_value("")
+    app.text_area[0].set_value("")
     field(app, "URL").set_value(f"{URL}/other").run()
     node.client.jobs.patch("default/changed", {"description": "edited meanwhile"})
     assert press(app, "Run with this change").toast
@@ -146,7 +146,7 @@ def test_rerun_with_changes_starts_from_the_current_definition(node: PageNode) -
     run = node.finished_run(node.create_job("moved"))
     app = node.pages.open("executions.again", id=run)
     node.client.jobs.patch("default/moved", {"webhook": {"url": f"{URL}/new", "method": "POST"}})
-    field(app.run(), "Body").set_value("again").run()
+    app.run().text_area[1].set_value("again").run()
     assert f"- {URL}\n+ {URL}/new" in texts(app)
     press(app, "Run with this change")
     replay = only_replay(node, run)
