@@ -4,7 +4,10 @@ const connections = new Map()
 const streams = new WeakMap()
 const INPUT_PAUSE_MS = 1000
 const RETRY_MS = 100
+// Of the fragments that are notified together, Streamlit reruns only the last.
+const NOTIFY_GAP_MS = 300
 
+let lastNotified = -Infinity
 let lastInput = -Infinity
 for (const type of ["pointermove", "pointerdown", "pointerup", "keydown", "popstate"]) {
   addEventListener(type, () => (lastInput = performance.now()), { capture: true })
@@ -48,11 +51,12 @@ class Stream {
   }
 
   notify() {
-    if (this.isSuspended()) {
+    if (this.isSuspended() || performance.now() - lastNotified < NOTIFY_GAP_MS) {
       this.waiting = setTimeout(() => this.notify(), RETRY_MS)
       return
     }
     this.waiting = null
+    lastNotified = performance.now()
     this.notifiedAt = Date.now()
     this.trigger("changed", this.notifiedAt)
   }
