@@ -33,11 +33,11 @@ from engine.guard.need import Need
 
 Handler = Callable[[Request], Coroutine[Any, Any, Response]]
 
-EVERYWHERE: Final = frozenset({"consistency", "_"})
+EVERYWHERE: Final = frozenset({"consistency", "_", "_t", "t", "ts", "cb", "cachebust", "nocache"})
 """Query parameters that every API route accepts.
 
-A client may send `consistency` on all of its calls, even those that read nothing. `_` is ignored:
-browser libraries add it with a changing value to bypass caches.
+A client may send `consistency` on all of its calls, even those that read nothing. The others are
+ignored: clients add them with a changing value to bypass caches.
 """
 
 BY_NAMESPACE: Final = frozenset({"admin:audit"})

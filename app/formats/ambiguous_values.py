@@ -2,9 +2,8 @@
 
 YAML reads `no` as false, `007` as 7 and `1.10` as 1.1. A boolean or numeric field expects that, and
 a text field rejects the result. A free-form field, such as a workflow's `inputs`, would store a
-value that its author may not have meant, so numbers whose digits would change are refused there.
-Words such as `no` and amounts such as `10.50` are refused only where text is usually meant, as in a
-policy's `value`, and get a warning elsewhere.
+value that its author may not have meant. Such a value is refused where text is usually meant, as in
+a policy's `value`, and gets a warning elsewhere.
 """
 
 from __future__ import annotations
@@ -19,7 +18,8 @@ from yaml.representer import SafeRepresenter
 
 _BOOLEAN, _INTEGER, _FLOAT = (f"tag:yaml.org,2002:{name}" for name in ("bool", "int", "float"))
 _ALL_TAGS: Final = frozenset({_BOOLEAN, _INTEGER, _FLOAT})
-_NUMBER_TAGS: Final = frozenset({_INTEGER, _FLOAT})
+_WARN_ONLY: Final = frozenset({"warn"})
+"""Stands for the refused tags of a field that refuses none, but warns about all."""
 _NO_TAGS: Final[frozenset[str]] = frozenset()
 
 FREE_FORM_FIELDS: Final = frozenset(
@@ -35,7 +35,9 @@ _NAMED_ENTRIES: Final = frozenset({"nodes", "properties", "$defs"})
 _TYPED_BY_SIBLING: Final = frozenset({"default", "example", "examples", "choices", "enum", "const"})
 _USUALLY_TEXT: Final = _TYPED_BY_SIBLING | {"value"}
 _THOUSANDS: Final = re.compile(r"-?[1-9]\d{0,2}(_\d{3})+")
-_AMOUNT: Final = re.compile(r"-?(0|[1-9]\d*)\.\d+")
+_BOOLEAN_JOB_FIELDS: Final = frozenset(
+    {"enabled", "webhook.follow_redirects", "dispatch.command.network"}
+)
 _NON_TEXT_TYPES: Final = frozenset({"boolean", "integer", "double", "number"})
 _ORDERING_OPERATORS: Final = frozenset(
     {"greater_than", "greater_or_equal", "less_than", "less_or_equal"}
@@ -68,7 +70,7 @@ def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
         elif isinstance(node, MappingNode):
             pending += _object_contents(node)
         elif isinstance(node, ScalarNode) and _is_checked(node, refused_tags):
-            explicit, is_refused = _explicit_spelling(node), _is_refused(node, refused_tags)
+            explicit, is_refused = _explicit_spelling(node), refused_tags != _WARN_ONLY
             if explicit != node.value.lower() and (is_refused or id(node) not in found):
                 found[id(node)] = AmbiguousValue(node, explicit, is_refused)
     return sorted(found.values(), key=lambda value: value.node.start_mark.index)
@@ -78,14 +80,9 @@ def _is_checked(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
     """Return whether an unusual spelling of a value is refused or gets a warning."""
     if node.style:
         return False
-    if refused_tags == _NUMBER_TAGS:
+    if refused_tags == _WARN_ONLY:
         return node.tag in _ALL_TAGS and not _THOUSANDS.fullmatch(node.value)
     return node.tag in refused_tags
-
-
-def _is_refused(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
-    is_amount = refused_tags == _NUMBER_TAGS and _AMOUNT.fullmatch(node.value)
-    return node.tag in refused_tags and not is_amount
 
 
 def _fields(node: Node | None) -> dict[str, Node]:
@@ -114,7 +111,7 @@ def _field_contents(
         # Template variables are typed, but 1.10 would select the choice "1.1".
         yield value, frozenset({_FLOAT})
     elif _is_free_form(name, value, siblings):
-        yield value, _ALL_TAGS if name in _USUALLY_TEXT else _NUMBER_TAGS
+        yield value, _ALL_TAGS if name in _USUALLY_TEXT else _WARN_ONLY
     elif name != "manifest":
         yield value, _NO_TAGS
 
@@ -142,7 +139,8 @@ def _is_free_form(name: str, value: Node, siblings: dict[str, Node]) -> bool:
     if name in _TYPED_BY_SIBLING:
         return sibling_text("type") not in _NON_TEXT_TYPES
     if name == "value":
-        return sibling_text("operator") not in _ORDERING_OPERATORS
+        is_boolean = sibling_text("field") in _BOOLEAN_JOB_FIELDS
+        return not is_boolean and sibling_text("operator") not in _ORDERING_OPERATORS
     if name == "parameters":  # a list declares the parameters of a saved query
         return isinstance(value, MappingNode)
     if name == "config":

@@ -89,7 +89,7 @@ _REASONS: Final = (
 
 
 class AmbiguousValuesError(InvalidDocument):
-    """Raised for unquoted values, such as `007`, that YAML would retype in a free-form field."""
+    """Raised for unquoted values, such as `007`, that YAML would retype where text is usual."""
 
 
 class _AmbiguousYamlError(ComposerError):
@@ -276,8 +276,8 @@ def _ambiguity_problem(value: AmbiguousValue, name: str) -> Problem:
 def with_explicit_values(text: str) -> str:
     """Respell the refused values in a stored YAML text as what they have always meant.
 
-    >>> with_explicit_values("inputs: {dry: no, n: 007} # mine")
-    'inputs: {dry: no, n: 7} # mine'
+    >>> with_explicit_values("{inputs: {dry: no}, default: 007} # mine")
+    '{inputs: {dry: no}, default: 7} # mine'
 
     Raises:
         InvalidDocument: the text is not YAML.

@@ -74,7 +74,7 @@ async def test_conflicting_repeated_parameter_is_rejected(client: httpx.AsyncCli
 
 
 async def test_cache_busting_parameter_is_ignored(client: httpx.AsyncClient) -> None:
-    assert (await client.get(JOBS, params={"_": 1})).status_code == 200
+    assert (await client.get(JOBS, params={"_": 1, "nocache": 1, "t": 1})).status_code == 200
     assert (await client.get(JOBS, params={"_a": 1})).status_code == 400
 
 

@@ -72,14 +72,12 @@ def test_what_chronos_writes_is_never_ambiguous(value: Any) -> None:
 
 
 @pytest.mark.parametrize("shape", DATA)
-def test_data_is_converted_unless_that_changes_its_digits(shape: str) -> None:
+def test_data_is_converted_with_a_warning(shape: str) -> None:
     assert parse(shape % "[yes, off, 10_000]", "x") == parse(shape % "[true, false, 10000]", "x")
-    warnings = []
-    assert parse(shape % "10.50", "x", warn=warnings.append) == parse(shape % "10.5", "x")
-    assert "10.50 is read as 10.5" in str(*warnings)
-    for written in ("007", "01.10", "2027_01", "0x1F"):
-        with pytest.raises(AmbiguousValuesError):
-            parse(shape % written, "x")
+    for written, read in {"10.50": 10.5, "007": 7, "2027_01": 202701, "0x1F": 31}.items():
+        warnings = []
+        assert parse(shape % written, "x", warn=warnings.append) == parse(shape % read, "x")
+        assert f"{written} is read as {read}" in str(*warnings)
 
 
 @pytest.mark.parametrize("shape", USUALLY_TEXT)
@@ -97,6 +95,7 @@ def test_the_error_gives_the_line_and_both_spellings(shape: str) -> None:
         "condition: {operator: less_than, value: 0.50}",
         "{job: {enabled: no}, variables: {body: {type: boolean, default: yes, required: no}}}",
         "parameters: [{name: a, type: double, default: 1.10}]",
+        "condition: {field: enabled, operator: equals, value: no}",
         "values: {verbose: yes}",
         "dispatch: {kubernetes: {manifest: {data: {a: yes}}}}",
         "{apiVersion: v1, kind: ConfigMap, data: {a: yes}}",
@@ -134,7 +133,7 @@ def test_a_stored_workflow_keeps_its_meaning_and_its_comments() -> None:
     source = "name: w # für uns\ninputs: {dry: no, n: 007, v: 1.10}\nnodes: {a: {type: join}}\n"
     (stored,) = parse(source, "x", allow_ambiguous=True)
     text = workflow_source_text(stored | {"source": source})
-    assert text.startswith("name: w # für uns\ninputs: {dry: no, n: 7, v: 1.10}\n")
+    assert text.startswith("name: w # für uns\ninputs: {dry: no, n: 007, v: 1.10}\n")
 
 
 def test_a_template_reads_the_same_once_it_is_stored() -> None:
@@ -147,4 +146,4 @@ def test_git_sync_refuses_ambiguous_values_only_in_chronos_documents() -> None:
     github = b"on: {workflow_dispatch: {inputs: {a: {default: 1.10}}}}"
     assert all(entry.ignored for entry in _documents_of("ci.yaml", "1", github))
     with pytest.raises(AmbiguousValuesError, match=r"w\.yaml:2"):
-        list(_documents_of("w.yaml", "1", b"kind: workflow\ninputs: {a: 007}"))
+        list(_documents_of("w.yaml", "1", b"kind: policy\ncondition: {value: 007}"))

@@ -101,7 +101,6 @@ async def test_a_structured_event_may_repeat_attributes_in_headers(
         (json.dumps(ORDER | {"specversion": "9"}), {}, "specversion"),
         ("{}", BINARY | {"ce-specversion": "9"}, "specversion"),
         ("{}", BINARY | {"ce-subject": "%C0%A0"}, "ce-subject"),
-        ("agent: 007", {"Content-Type": "application/yaml"}, "would be read as 7"),
     ],
 )
 async def test_invalid_events_are_refused(
@@ -110,6 +109,13 @@ async def test_invalid_events_are_refused(
     response = await client.post(EVENTS, content=body, headers=headers)
     assert response.status_code == 400
     assert reason in response.text
+
+
+async def test_an_ambiguous_yaml_value_gets_a_warning(client: httpx.AsyncClient) -> None:
+    headers = {"Content-Type": "application/yaml"}
+    response = await client.post(EVENTS, content="agent: 007", headers=headers)
+    assert response.is_success
+    assert "007 is read as 7" in response.headers["X-Chronos-Warnings"]
 
 
 async def test_the_handshake_consents_only_for_callers_that_may_send(tmp_path: Path) -> None:
