@@ -8,17 +8,22 @@ from typing import Final
 import msgspec
 from msgspec import UNSET, structs
 
-from engine.dispatch.dispatcher import Request
+from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import EarlierRelease, Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
-from engine.model.workflows.step_output import NestedTooDeeply, parse_output, typed_output
+from engine.model.workflows.step_output import (
+    NestedTooDeeply,
+    output_text,
+    parse_output,
+    typed_output,
+)
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
@@ -53,6 +58,8 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
             # A step that is repeated on its own passes its outputs to a later resume.
             return structs.replace(result, output=bundled(named, result.output, None))
         return result
+    if workflow.upgraded_from is EarlierRelease.V0_1_0:
+        result = _with_response_as_output(request, result)
     step, graph, output = run.part.node, graph_of(workflow), result.output or result.response
     stored, found = output, list[str]()
     if is_success:
@@ -68,6 +75,18 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
     return structs.replace(result, output=stored if is_success else UNSET, response=response)
+
+
+def _with_response_as_output(request: Request, result: AttemptResult) -> AttemptResult:
+    """Make a step's response its output, as in 0.1.0, unless the response was truncated."""
+    if not (result.output and result.response):
+        return result
+    if request.job.spec.protocol in ("sql", "grpc"):  # their typed outputs have another form
+        is_whole = len(result.response.encode()) < STEP_RESPONSE_MAX
+    else:
+        text, unavailable_reason = output_text(result.output)
+        is_whole = not unavailable_reason and len(result.response) >= len(text)
+    return structs.replace(result, output=result.response) if is_whole else result
 
 
 def _named_outputs(result: AttemptResult, sent: tuple[str, ...]) -> dict[str, Masked]:

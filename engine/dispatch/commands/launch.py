@@ -31,6 +31,8 @@ _NEEDS_DESCRIPTOR: Final = re.compile(
 """Shells, whose scripts may run "$0" after their end, and programs that change the user."""
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
 """Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
+_SEVERAL_WORDS: Final = re.compile(r"\S*/((ba|da|k|z)?sh [-+]|env \w)")
+"""Matches the shebang lines that could only fail if several words were one argument."""
 
 # A node has a high open-file limit, which breaks programs that use `select`.
 _LIMIT_OPEN_FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
@@ -164,9 +166,11 @@ def _save_script(script: bytes, account: Account) -> Path:
 
 
 def interpreter_of(command: Line) -> list[str]:
-    """Return a script's shebang program and argument, unless the job sets another shell."""
+    """Return a script's shebang program and arguments, unless the job sets another shell."""
     shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
-    return [*filter(None, shebang.groups())] if shebang else []
+    words = [*filter(None, shebang.groups())] if shebang else []
+    line = " ".join(words)
+    return line.split() if _SEVERAL_WORDS.match(line) else words
 
 
 def command_environment(

@@ -13,6 +13,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
 from engine.logs.store import LogId
 from engine.model.jobs.grace_period import grace_us
+from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
@@ -156,6 +157,11 @@ def order_of(request: Request) -> Order:
     execution, spec = request.execution, request.job.spec
     assert spec.target is not None
     is_unedited = request.job.upgraded_version == request.job.version > 0
+    # The cluster enforces `max_wait`, and workers of earlier releases would refuse it.
+    options = {name: value for name, value in spec.target.options.items() if name != "max_wait"}
+    is_from_0_1_0 = request.job.upgraded_from is EarlierRelease.V0_1_0
+    if is_from_0_1_0 and options.get("run", "").startswith("#!"):
+        options["run"] = " " + options["run"]  # to that release, a shebang line was a comment
     return Order(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -164,8 +170,7 @@ def order_of(request: Request) -> Order:
         name=spec.name,
         scheduled_us=execution.scheduled_us,
         timeout_us=spec.timeout_us,
-        # The cluster enforces `max_wait`, and workers of earlier releases would refuse it.
-        options={name: value for name, value in spec.target.options.items() if name != "max_wait"},
+        options=options,
         secrets=dict(request.secrets),
         sensitive=request.sensitive,
         is_sampled=request.is_sampled,

@@ -172,7 +172,7 @@ def _is_stream(job: Job, received: ReceivedResponse) -> bool:
         return not webhook.whole_response and received.status >= 200
     if received.total <= STREAM_BYTES_MIN:
         return False
-    if job.upgraded_from is EarlierRelease.V0_1_2:  # that release read no further
+    if job.upgraded_from in (EarlierRelease.V0_1_0, EarlierRelease.V0_1_2):  # they read no further
         return True
     has_length = "content-length" in map(str.lower, _decode(received.headers))
     return webhook.method == "GET" and not has_length

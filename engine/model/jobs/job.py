@@ -434,8 +434,12 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
 
 class EarlierRelease(StrEnum):
-    """A release from which a cluster was upgraded. The first stands for those before it too."""
+    """A release from which a cluster was upgraded.
 
+    A job of either 0.1.0 counts as one of 0.1.2 once its request is edited.
+    """
+
+    V0_1_0 = "0.1.0"
     V0_1_2 = "0.1.2"
     V0_1_3 = "0.1.3"
 

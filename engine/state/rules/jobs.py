@@ -8,7 +8,7 @@ from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
 from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule
 from engine.model.jobs.interning import intern_jobs
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import EarlierRelease, Job, JobSpec
 from engine.model.pause import ScopeKind
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
@@ -262,6 +262,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         approved_by=job.approved_by if job.spec == command.spec else "",
         past=past,
     )
+    if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(command.spec):
+        changed = structs.replace(changed, upgraded_from=EarlierRelease.V0_1_2)
     changed = with_review(changed, review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)

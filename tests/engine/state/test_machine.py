@@ -91,7 +91,7 @@ def test_a_snapshot_restores_last_runs_and_the_index_of_steps(machine, level):
     assert decode_state(encode_state(machine.state, level)) == machine.state
 
 
-@pytest.mark.parametrize(("level", "release"), [(3, "0.1.2"), (4, "0.1.2"), (5, "0.1.3")])
+@pytest.mark.parametrize(("level", "release"), [(3, "0.1.0"), (4, "0.1.2"), (5, "0.1.3")])
 def test_only_jobs_from_before_the_upgrade_keep_their_release(level, release):
     machine = Machine(level)
     machine.add("old")

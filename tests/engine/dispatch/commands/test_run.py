@@ -201,6 +201,9 @@ async def test_a_command_that_signals_its_process_group_does_not_hit_the_shim() 
         ("#!/bin/bash\n[[ -d / ]] && cat", "input"),
         ("#!/usr/bin/env bash\n[[ -d / ]] && cat", "input"),
         ("#! /bin/sh -e\necho first; false; echo second", "first\n"),
+        ("#!/bin/bash -euo pipefail\necho first; false | true; echo second", "first\n"),
+        ("#!/usr/bin/env bash -e\necho first; false; echo second", "first\n"),
+        ("#!/usr/bin/env -S A='b c' sh\necho $A", "b c\n"),
     ],
 )
 async def test_a_script_is_run_by_the_interpreter_in_its_shebang_line(
