@@ -25,12 +25,12 @@ from engine.history.queries.fire_times import (
     changes_around,
     fire_time_decisions,
 )
-from engine.history.queries.outcomes import fire_time_outcomes
+from engine.history.queries.work import work_of
 from engine.history.readable import Readable
 from engine.model.jobs.document import document_timing
 from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
-from engine.model.runs.context import fire_time_key
+from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
@@ -177,20 +177,18 @@ def _with_outcome(
 ) -> FireTimeExplanation:
     """Add the outcome of the fire time, and the repeat that decided it."""
     job_id, at_us = case.job_id, case.at_us
-    work = fire_time_key(job_id, at_us)
-    if any(run.full_context.work == work for run in case.view.open_executions(job_id)):
+    context = first_context(Trigger.SCHEDULE, job_id, "", at_us)
+    if any(run.full_context.work == context.work for run in case.view.open_executions(job_id)):
         return replace(explanation, outcome=Outcome.OPEN)
-    for decided in fire_time_outcomes(history, [job_id], at_us, at_us + 1)[job_id]:
-        summary = explanation.summary
-        if decided.trigger == Trigger.BACKFILL:
-            summary += f"; a backfill ran it later: {decided.status}"
-        elif decided.trigger == Trigger.REPLAY:
-            summary += f"; repeated as {decided.run}: {decided.status}"
-            summary += f" ({decided.reason})" if decided.reason else ""
-        elif not explanation.execution_id:  # an instant between two skipped fire times
-            break
-        return replace(explanation, summary=summary, outcome=decided.outcome)
-    return explanation
+    work, summary = work_of(history, job_id, context), explanation.summary
+    if work is None or (work.is_range and not explanation.execution_id):  # between two fire times
+        return explanation
+    if any(row.id == work.run and row.trigger == Trigger.BACKFILL for row in case.decided):
+        summary += f"; a backfill ran it later: {work.status}"
+    elif work.is_repeated:
+        summary += f"; repeated as {work.run}: {work.status}"
+        summary += f" ({work.reason})" if work.reason else ""
+    return replace(explanation, summary=summary, outcome=work.outcome)
 
 
 def _schedule(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> Schedule | None:
@@ -222,7 +220,7 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
         if decision.fires > 1:
             span = f"{rfc3339(decision.scheduled_us)} to {rfc3339(decision.until_us)}"
             message += f" (one of {decision.fires:,} fire times, {span})"
-        is_superseded = decision.reason.startswith("superseded:")
+        is_superseded = decision.reason_code == Reason.SUPERSEDED
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
         return case.explanation(verdict, message, decision.id)
     late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)

@@ -46,6 +46,7 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import work_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
 from engine.scheduler.loop import Scheduler
@@ -202,6 +203,7 @@ class Node:
             find_version=queries.version,
             find_execution=queries.execution,
             found_upto=self.history.written_upto,
+            find_work=partial(work_of, self.history),
             find_contexts=partial(contexts_of, self.history),
             find_history=partial(resource_history, self.history),
             find_taken=partial(runs_of_accepted_events, self.history),

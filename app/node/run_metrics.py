@@ -29,7 +29,7 @@ from engine.core.clock import Clock
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status, Trigger
-from engine.model.runs.outcome import Outcome, outcome_of
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.report import AttemptReport
 from engine.state.messages import Committed
 from engine.state.messages.executions import (
@@ -200,7 +200,7 @@ class RunMetrics(Collector):
             runs.succeeded_us = event.completed_us
             report = event.result.report if event.result else None
             runs.values = _values_of(report) if report else _NO_VALUES
-        elif outcome_of(status, event.reason) is Outcome.MISSED:
+        elif event.outcome is Outcome.MISSED:
             self._missed += 1
             runs.missed_us = event.completed_us
 
@@ -208,7 +208,7 @@ class RunMetrics(Collector):
         runs = self._counters_for(event.job.id)
         status = Status.SKIPPED.value
         runs.ended[status] = runs.ended.get(status, 0) + event.fires
-        if outcome_of(status, event.reason) is Outcome.MISSED:
+        if event.outcome is Outcome.MISSED:
             self._missed += event.fires
             runs.missed_us = skipped_us
 
@@ -294,11 +294,13 @@ class RunMetrics(Collector):
         )
         health_of = self._view.health_lookup(self._clock.now_us())
         for job in jobs:
-            last, next_us = self._view.last_run(job.id), self._view.next_us(job.id)
+            next_us = self._view.next_us(job.id)
             health = health_of(job)
             states.add_metric((*_labels(job), health.value), 1)
             if job.enabled or health.is_failing:
-                failures.add_metric(_labels(job), last.streak if last and health.is_failing else 0)
+                failures.add_metric(
+                    _labels(job), self._view.streak(job.id) if health.is_failing else 0
+                )
             if next_us is not None:
                 following.add_metric(_labels(job), next_us / _US)
         yield from (states, failures, following)

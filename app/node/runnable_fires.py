@@ -11,9 +11,9 @@ from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import describe_hold
 from engine.model.jobs.dependencies import Condition, sort_by_dependencies
 from engine.model.jobs.job import Job
+from engine.model.jobs.requirements import LISTED_DEPENDENCIES_MAX
 from engine.model.runs.execution import Status
-from engine.state.dependencies import LISTED_DEPENDENCIES_MAX
-from engine.state.dependency_state import FireOutcome
+from engine.model.runs.work import WorkRecord
 from engine.state.view import View
 from engine.timing.parse import MANUALLY, REBOOT
 from engine.timing.schedule import Schedule, Span, excluding_spans
@@ -81,7 +81,7 @@ class SkipPrediction:
         awaited = {job_id for upstream_ids in waits.values() for job_id in upstream_ids}
         self._blocked: dict[JobId, list[Span]] = {}
         # For each dependency, the periods in which its latest fire time has no successful run.
-        self._recorded: dict[JobId, list[tuple[Span, FireOutcome]]] = {}
+        self._recorded: dict[JobId, list[tuple[Span, WorkRecord]]] = {}
         self._predicted: dict[JobId, list[Span]] = {}
         for job in ordered:
             held = [
@@ -145,6 +145,8 @@ class SkipPrediction:
         dependencies = job.spec.dependencies
         if dependencies is None or dependencies.condition is Condition.ALL_COMPLETE:
             return []
+        if dependencies.wait_for_repair or not dependencies.depends_on:
+            return []
         unmet = (span for other in self._upstream[job.id] for span in self._unmet(job, other))
         needs_all = dependencies.condition is Condition.ALL_SUCCESS
         return [*_overlaps(unmet, 1 if needs_all else len(dependencies.depends_on))]
@@ -184,7 +186,7 @@ class SkipPrediction:
 
 def _unsuccessful_outcomes(
     view: View, job: Job, next_us: Instant
-) -> Iterator[tuple[Span, FireOutcome]]:
+) -> Iterator[tuple[Span, WorkRecord]]:
     """Yield a job's recorded outcomes without success that apply between now and `next_us`."""
     while (outcome := view.dependency_outcome(job.id, next_us - 1)) is not None:
         if outcome.status not in (Status.SUCCESS, Status.PENDING):

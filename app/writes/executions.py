@@ -5,29 +5,34 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 from msgspec import UNSET, structs
 
 from app.writes.level import ClusterLevel
-from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError
+from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError, add_warning
 from app.writes.proposer import Proposer
-from app.writes.refused import Refused, known_job, values_not_stored
+from app.writes.refused import Refused, known_job, needs_upstream_outputs, values_not_stored
+from app.writes.run_previews import deviation_of
 from app.writes.step_approvals import check_approver, check_mark
-from engine.core.clock import from_datetime
+from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work
 from engine.model.jobs.job import Job
+from engine.model.pause_document import describe_pause
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import Change, Execution, Status, Trigger
 from engine.model.runs.inputs import takes_values
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.sealed import Masked, is_sealed
 from engine.model.runs.trace_context import valid_traceparent
+from engine.model.runs.work import WorkRecord
 from engine.model.validation.texts import map_texts
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import is_step
@@ -40,6 +45,7 @@ from engine.state.view import View
 
 FindExecution = Callable[[str], dict[str, Any] | None]
 FindContexts = Callable[[Collection[str]], Mapping[str, RunContext]]
+FindWork = Callable[[JobId, RunContext], WorkRecord | None]
 _SEARCH_MARGIN: Final = 1_000
 """Number of Raft log entries that may be added while the history is being searched."""
 
@@ -52,10 +58,12 @@ class Executions:
         view: the state with the jobs and unfinished runs.
         find: returns a finished run by ID from this node's history.
         find_contexts: returns the contexts of finished runs from that history.
+        find_work: returns the outcome of a job's work from that history.
         found_upto: waits briefly for a log entry, and returns the index up to which that history is
             written.
         policies: decide what may run.
         level: the log format level that all nodes support.
+        now_us: returns the time that a proposal would get.
     """
 
     def __init__(
@@ -64,15 +72,19 @@ class Executions:
         view: View,
         find: FindExecution,
         find_contexts: FindContexts,
+        find_work: FindWork,
         found_upto: Callable[[int], int],
         policies: Policies,
         level: ClusterLevel,
+        now_us: Callable[[], Instant],
     ):
+        self._now_us = now_us
         self._level = level
         self._proposer = proposer
         self._view = view
         self._find = find
         self._find_contexts = find_contexts
+        self._find_work = find_work
         self._found_upto = found_upto
         self._policies = policies
 
@@ -201,7 +213,13 @@ class Executions:
         await self._proposer.propose(command, actor, request_id)
 
     async def replay(
-        self, execution_id: str, *, actor: str, request_id: str, change: Any = None
+        self,
+        execution_id: str,
+        *,
+        actor: str,
+        request_id: str,
+        change: Any = None,
+        run_anyway: bool = True,
     ) -> Execution:
         """Run a job again with the fire time, inputs and events of an earlier run.
 
@@ -210,6 +228,7 @@ class Executions:
             actor: the caller.
             request_id: the idempotency ID of the request.
             change: a document with changes to the job's request for this replay only, or None.
+            run_anyway: whether to repeat work that is done or being done.
 
         Raises:
             InvalidDocument: the change is invalid.
@@ -217,6 +236,7 @@ class Executions:
                 run.
         """
         _, command = await self._repeat(execution_id, request_id, change)
+        command = structs.replace(command, only_if_undone=not run_anyway)
         return await self._start(command, actor, request_id)
 
     async def preview(self, job: Job) -> Job:
@@ -242,9 +262,13 @@ class Executions:
             raise Refused("CONFLICT", f"{message}, so it cannot be marked as done")
         if (fires := finished["fires"]) > 1:
             message = (
-                f"{execution_id} stands for {fires:,} fire times; mark a single run, or backfill"
+                f"{execution_id} stands for {fires:,} fire times; use chronosctl repair --mark-done"
             )
             raise Refused("CONFLICT", message)
+        if self._proposer.earlier_result(request_id) is None and await asyncio.to_thread(
+            self._is_done, repeat
+        ):
+            raise Refused("CONFLICT", f"run {execution_id} is already done")
         assert repeat.repeats is not None
         command = MarkRunDone(
             job_id=job.id,
@@ -313,6 +337,44 @@ class Executions:
             raise Refused("NOT_FOUND", f"there is no execution {run}")
         return finished["job_id"], finished["job_version"], contexts[run]
 
+    def _context(self, job: Job, command: TriggerJob) -> RunContext:
+        if command.repeats:
+            return command.repeats
+        upstream = self._view.upstream_outputs(job) if job.spec.reads_upstream else {}
+        return first_context(
+            command.trigger, job.id, command.execution_id, self._now_us(), upstream=upstream
+        )
+
+    def _is_done(self, command: TriggerJob) -> bool:
+        work = self._find_work(command.job_id, command.repeats) if command.repeats else None
+        return work is not None and work.outcome is Outcome.SUCCEEDED
+
+    def _compared_with_work(self, job: Job, command: TriggerJob) -> TriggerJob:
+        """Add how a run relates to its job's earlier work, and warn about what may surprise."""
+        warn = partial(add_warning, "job", (job.namespace, job.name), "id")
+        if job.spec.is_workflow and (pause := self._view.pause_at(job, self._now_us())):
+            warn(f"its steps wait until the workflow is resumed: {describe_pause(pause)}")
+        if command.repeats:
+            if (was_done := self._is_done(command)) and command.only_if_undone:
+                reason = f"the work of run {command.replay_of} is already done"
+                raise Refused(
+                    "CONFLICT",
+                    reason,
+                    (Problem("run_anyway", reason, "set run_anyway to do it again"),),
+                )
+            if was_done:
+                warn("this work had already succeeded, and is done a second time")
+            return structs.replace(command, was_done=was_done)
+        deviation = deviation_of(
+            self._view, job, self._context(job, command).with_inputs(command.inputs)
+        )
+        if deviation and (loss := self._view.loss(job.id)):
+            warn(
+                f"its values differ from the {loss.outcome} run of {rfc3339(loss.fire_us)}; "
+                f"to make up for that, use chronosctl repair {job.namespace}/{job.name}"
+            )
+        return structs.replace(command, deviation=deviation)
+
     def _request(self, job: Job, command: TriggerJob) -> Change | None:
         """Evaluate a run's request as the leader will, so that wrong inputs are refused at once.
 
@@ -322,7 +384,9 @@ class Executions:
         """
         _check_input_names(job, command.inputs)
         run, spec = command.execution_id, job_with_change(job, command.change).spec
-        context = command.repeats or first_context(command.trigger, job.id, run, self._view.now_us)
+        context = self._context(job, command)
+        if spec.reads_upstream and not context.upstream:
+            raise needs_upstream_outputs(job)
         if context.is_partial and (context.events or not spec.is_workflow) and takes_values(spec):
             raise values_not_stored(job)
         if HIDDEN in str(command.change) and any(map(is_sealed, context.inputs.values())):
@@ -392,6 +456,7 @@ class Executions:
             change = await asyncio.to_thread(self._request, job, command)
             self._check_policies(job, change)
             self._check_residency(job)
+            command = await asyncio.to_thread(self._compared_with_work, job, command)
         if not self._level.rules.has_run_contexts:
             command = _without_context(command, known_job(self._view, command.job_id), change)
 

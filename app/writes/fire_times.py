@@ -17,6 +17,7 @@ from engine.federation.turns import ASSIGNED_TO
 from engine.model.calendar import Calendar
 from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import AfterLastRun, Job, JobSpec
+from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import period_of
 from engine.model.validation.reader import one_of
 from engine.raft.store import Store
@@ -136,4 +137,11 @@ class FireTimes:
                 f"{ASSIGNED_TO} {' and '.join(regions)}; the job changed before this was "
                 "confirmed, so see the history there"
             )
-        return skip_through(job, view.fires(job), first, now, reason)
+        return skip_through(
+            job,
+            view.fires(job),
+            first,
+            now,
+            reason,
+            Reason.OTHER_REGION if regions else Reason.SUPERSEDED,
+        )

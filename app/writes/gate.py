@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Any, TypeVar
 
 from app.node.keyring import Keyring
-from app.writes.executions import Executions, FindContexts, FindExecution
+from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
 from app.writes.fire_times import FireTimes
 from app.writes.jobs import CheckJobs, Jobs
 from app.writes.level import ClusterLevel
@@ -44,6 +44,7 @@ class Gate:
         found_upto: waits for the history, and returns the last log index that it covers; 0 if that
             is unknown.
         find_contexts: finds the contexts of finished runs.
+        find_work: finds the outcome of a job's work.
         find_taken: finds the events that triggers have accepted already.
         is_held: returns whether the node is on standby, where nothing may run.
         on_forbidden: called when a caller lacks a permission.
@@ -65,6 +66,7 @@ class Gate:
         defaults: Defaults | None = None,
         found_upto: Callable[[int], int] = lambda _: 0,
         find_contexts: FindContexts = lambda _: {},
+        find_work: FindWork = lambda *_: None,
         find_taken: FindTaken = lambda _: {},
         is_held: Callable[[], bool] = lambda: False,
         on_forbidden: OnForbidden = lambda *_: None,
@@ -88,7 +90,15 @@ class Gate:
         )
         self.versions = Versions(self.jobs, view, find_version, find_history)
         self.executions = Executions(
-            proposer, view, find_execution, find_contexts, found_upto, policies, level
+            proposer,
+            view,
+            find_execution,
+            find_contexts,
+            find_work,
+            found_upto,
+            policies,
+            level,
+            store.now_us,
         )
         self.resources = Resources(
             proposer, view, keyring, policies, confirm, check_holds, find_history, find_version

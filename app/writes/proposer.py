@@ -24,6 +24,7 @@ from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.messages.redrives import StartRedrive
+from engine.state.messages.repairs import StartRepair
 from engine.state.referrers import is_in_use_rejection
 
 DECIDE_TRIES: Final = 10
@@ -72,7 +73,7 @@ class Proposer:
                 run a job that may not run, or may not run here.
         """
         self.check(command, actor)
-        if isinstance(command, StartRedrive) and self._is_held():
+        if isinstance(command, StartRedrive | StartRepair) and self._is_held():
             raise Refused("CONFLICT", _STANDBY_MESSAGE)
         if isinstance(command, TriggerJob | StartBackfill):
             self._check_runs(command)

@@ -95,3 +95,10 @@ def known_job(view: View, ref: str, actor: str = "") -> Job:
         hint = "edit the workflow, or resume its run with chronosctl workflow resume"
         raise Refused("CONFLICT", reason, (Problem("id", reason, hint),))
     return job
+
+
+def needs_upstream_outputs(job: Job) -> Refused:
+    """Return the refusal to run a past fire time without the outputs that its job reads."""
+    reason = f"{job.name} reads the outputs of its dependencies, which only a repair looks up"
+    hint = f"use chronosctl repair {job.namespace}/{job.name}"
+    return Refused("CONFLICT", reason, (Problem("dependencies", reason, hint),))

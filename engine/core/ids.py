@@ -114,6 +114,16 @@ def redriven_execution_id(redrive: str, run: ExecutionId) -> ExecutionId:
     return "exe_" + _digest("redrive", redrive, run)
 
 
+def repair_id(request_id: RequestId) -> str:
+    """Return the ID of a repair. Repeating the request gives the same ID."""
+    return "rpr_" + _digest("repair", request_id)
+
+
+def repair_execution_id(repair: str, work: str) -> ExecutionId:
+    """Return the ID of a repair's run for one piece of work."""
+    return "exe_" + _digest("repair", repair, work)
+
+
 def step_execution_id(run: ExecutionId, attempt: int, node: str, item: int) -> ExecutionId:
     """Return the ID of the run for a workflow step, or for one item of a fan-out step."""
     return "exe_" + _digest("step", run, attempt, node, item)

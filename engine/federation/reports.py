@@ -17,6 +17,7 @@ from engine.federation.assignments import Handoff
 from engine.federation.members import AWAY, Member
 from engine.federation.register import NO_BALLOT, Ballot, Register
 from engine.federation.turns import HANDLED_IN, RunElsewhere
+from engine.model.runs.reason import Reason
 
 PAGE_MAX: Final = 1_000
 BEHIND_MAX: Final = 1_000
@@ -265,7 +266,7 @@ class Federation:
                 return RunElsewhere(min(period.until_us - 1, last_us), reason, is_own)
         gap_ends = [period.from_us - 1 for period in periods if period.from_us > first]
         if own_us is not None:
-            return RunElsewhere(min([last_us, *gap_ends]), UNHANDLED, is_own)
+            return RunElsewhere(min([last_us, *gap_ends]), UNHANDLED, is_own, Reason.TOO_LATE)
         is_pending = any(
             period.is_open and period.from_us <= first and period.region in self.live
             for period in periods
@@ -273,7 +274,7 @@ class Federation:
         if is_pending or not self.is_informed or (regions and not gap_ends):
             return RunElsewhere(0, is_own=is_own)
         reason = UNHANDLED if gap_ends else UNASSIGNED
-        return RunElsewhere(min([now - GRACE_US, *gap_ends]), reason, is_own)
+        return RunElsewhere(min([now - GRACE_US, *gap_ends]), reason, is_own, Reason.TOO_LATE)
 
     def stranded_jobs(self, region: str) -> Iterator[JobId]:
         """Yield the enabled jobs that a region ran and that no current region has a copy of."""

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from engine.core.ids import Instant, JobId
 from engine.federation.members import Member, Membership
 from engine.federation.region_choice import RegionChoice
+from engine.model.runs.reason import Reason
 
 HANDLED_IN: Final = "handled in region"
 ASSIGNED_TO: Final = "assigned to"
@@ -27,6 +28,7 @@ class RunElsewhere(NamedTuple):
     through_us: Instant
     reason: str = ""
     is_own: bool = False
+    code: Reason = Reason.OTHER_REGION
 
 
 def former_runners(
@@ -86,7 +88,9 @@ def unconfirmed_turn(
     """
     choice = choose(membership.members)
     if not choice.regions:
-        return RunElsewhere(now, f"missed: no region can run it: {choice.reason}")
+        return RunElsewhere(
+            now, f"missed: no region can run it: {choice.reason}", code=Reason.TOO_LATE
+        )
     if len(choice.regions) > 1:
         return (
             None

@@ -15,6 +15,7 @@ from engine.model.resource import Resource
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
 from engine.model.runs.redrive import Redrive
+from engine.model.runs.repair import Repair
 from engine.model.saved_query import SavedQuery
 from engine.model.targets import is_login
 from engine.model.workflows.workflow import jobs_run_by
@@ -69,6 +70,10 @@ class StateLookup(Protocol):
 
     def redrives(self) -> Iterable[Redrive]:
         """Return all redrives (bulk replays of failed runs)."""
+        ...
+
+    def repair(self, identity: str) -> Repair | None:
+        """Return a repair by its id, or None."""
         ...
 
     def finding(self, finding_id: str) -> Finding | None:

@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor
 from functools import partial
 from itertools import islice
+from typing import TypeAlias
 
 import structlog
 
 from engine.core.clock import Clock
-from engine.core.containment import describe_error, report_item_failure
+from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.runs import RunPolicies
@@ -34,6 +35,7 @@ from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import ExecutionEnded, PrepareRuns
 from engine.state.messages.jobs import JobCreated, JobUpdated
 from engine.state.messages.redrives import BeginRedrive
+from engine.state.messages.repairs import AdvanceRepair
 from engine.state.messages.time import JobsAimed, TimeSetBack
 from engine.state.messages.workflows import AdvanceWorkflows
 from engine.state.view import View
@@ -58,6 +60,7 @@ STEP_US_MAX = GRACE_US
 
 CORRECTION_LATE_WINDOW_US = 60_000_000
 """Fire times within this period before a time correction are late; earlier ones are missed."""
+Repeats: TypeAlias = BeginBackfill | BeginRedrive | AdvanceRepair
 
 
 class Agenda:
@@ -321,14 +324,16 @@ class Agenda:
         loop = asyncio.get_running_loop()
         return self.workflows.note(await loop.run_in_executor(executor, plan_runs))
 
-    def plan_backfills_and_redrives(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
-        """Plan as many backfill and redrive runs as there is capacity for."""
+    def plan_repeats(self, now: Instant) -> Sequence[Repeats]:
+        """Plan as many runs of backfills, redrives and repairs as there is capacity for."""
         view, epoch = self._view, self._epoch
         commands, errors = plan_backfills(view, epoch=epoch, now=now)
         for job, error in errors:
             self._record_job_error(job, error)
         redrives = plan_redrives(view, epoch=epoch, now=now)
-        planned: list[BeginBackfill | BeginRedrive] = [*commands, *redrives]
+        planned: list[Repeats] = [*commands, *redrives]
+        with contained("repair", "all"):
+            planned += (AdvanceRepair(epoch=epoch, id=key) for key in view.repairs_to_advance(now))
         if not self._suspended:
             return planned
         self._suspended = {key: until for key, until in self._suspended.items() if until > now}
@@ -342,11 +347,9 @@ class Agenda:
         if (fire_us := self._view.next_us(job)) is not None:
             self._queue.postpone([(self._clock.now_us() + FAULT_PAUSE_US, job, fire_us)])
 
-    def suspend_backfill_or_redrive(
-        self, command: BeginBackfill | BeginRedrive, error: Exception
-    ) -> None:
-        """Postpone a backfill or redrive, because the log rejected its command."""
-        kind = "backfill" if isinstance(command, BeginBackfill) else "redrive"
+    def suspend_repeats(self, command: Repeats, error: Exception) -> None:
+        """Postpone a backfill, redrive or repair, because the log rejected its command."""
+        kind = {BeginBackfill: "backfill", BeginRedrive: "redrive"}.get(type(command), "repair")
         report_item_failure(kind, command.id, error)
         self._suspended[command.id] = self._clock.now_us() + FAULT_PAUSE_US
 

@@ -8,6 +8,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Concurrency
 from engine.model.runs.backfill import Backfill, BackfillState
 from engine.model.runs.outcome import Outcome
+from engine.scheduler.planner import moved_times
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.view import View
 
@@ -33,11 +34,12 @@ def plan_backfills(
             continue
         try:
             fires = tuple(_next_backfill_fires(view, backfill, now))
+            moved = moved_times(view, backfill.job_id, (fire_us for fire_us, _ in fires))
         except Exception as error:  # an internal error in one job must not stop the others
             errors.append((backfill.job_id, error))
             continue
         if fires:
-            commands.append(BeginBackfill(epoch=epoch, id=backfill.id, fires=fires))
+            commands.append(BeginBackfill(epoch=epoch, id=backfill.id, fires=fires, moved=moved))
     return commands, errors
 
 
@@ -49,7 +51,7 @@ def _next_backfill_fires(
         return
     capacity = backfill.parallel - backfill.open
     if job.spec.concurrency is not Concurrency.ALLOW:
-        capacity = min(capacity, 0 if view.open_executions(job.id) else 1)
+        capacity = min(capacity, 0 if view.is_occupied(job) else 1)
     schedule, fire = backfill.fires(view.fires(job)), backfill.next_us
     for _ in range(capacity):
         if fire is None:

@@ -18,14 +18,14 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import StepStatus
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
-from engine.scheduler.agenda import BATCH_MAX, FIRST_BATCH_MAX, Agenda
+from engine.scheduler.agenda import BATCH_MAX, FIRST_BATCH_MAX, Agenda, Repeats
 from engine.scheduler.planner import Plan
 from engine.scheduler.regions import RegionRouter
 from engine.state.messages import Command, Committed, Rejected
-from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import (
     Begin,
     CancelExecution,
@@ -35,7 +35,6 @@ from engine.state.messages.executions import (
     RecoverExecutions,
     Skip,
 )
-from engine.state.messages.redrives import BeginRedrive
 from engine.state.messages.workflows import AdvanceWorkflows, InternalStepResult, Spread, StepStart
 
 log = structlog.get_logger(__name__)
@@ -175,8 +174,8 @@ class Scheduler:
             return False
         if not await self._begin_waiting(epoch):  # after due work, to keep that on time
             return False
-        # The end of a run wakes the loop, and frees capacity for backfills and redrives.
-        past = [self._propose(command) for command in agenda.plan_backfills_and_redrives(now)]
+        # The end of a run wakes the loop, and frees capacity for repeats of earlier work.
+        past = [self._propose(command) for command in agenda.plan_repeats(now)]
         if not all(await asyncio.gather(*past)):
             return False
         if was_due:
@@ -280,8 +279,8 @@ class Scheduler:
     async def _fail_item(self, command: Command, item: object, error: Exception) -> None:
         """Keep due work that the state machine rejected from being proposed again and again."""
         reason = f"the scheduler could not record it: {describe_error(error)}"
-        if isinstance(command, BeginBackfill | BeginRedrive):
-            self._agenda.suspend_backfill_or_redrive(command, error)
+        if isinstance(command, Repeats):
+            self._agenda.suspend_repeats(command, error)
         elif isinstance(command, PrepareRuns) and isinstance(item, PreparedRun):
             report_item_failure("run", item.id, error)
             unfit = PreparedRun(id=item.id, version=item.version, error=reason)
@@ -304,4 +303,6 @@ class Scheduler:
             await self._cancel(run, reason)
 
     async def _cancel(self, run: ExecutionId, reason: str) -> None:
-        await self._store.propose(CancelExecution(id=run, reason=reason), actor=self._node)
+        await self._store.propose(
+            CancelExecution(id=run, reason=reason, reason_code=Reason.TOO_LATE), actor=self._node
+        )

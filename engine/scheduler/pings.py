@@ -8,6 +8,7 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.model.jobs.job import Job
+from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import period_of
 from engine.scheduler.planner import skip_through
 from engine.state.messages.executions import Fire
@@ -42,6 +43,6 @@ def assign_fire_time(view: View, job: Job, ping: Ping) -> Ping:
     skip = None
     if latest > first:
         reason = "no ping came before that of the next run"
-        skip = skip_through(job, schedule, first, latest - 1, reason)
+        skip = skip_through(job, schedule, first, latest - 1, reason, Reason.TOO_LATE)
     fire = Fire(job.id, job.generation, latest, schedule.next_after(latest))
     return structs.replace(ping, skip=skip, fire=fire)

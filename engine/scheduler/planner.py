@@ -12,14 +12,14 @@ from types import MappingProxyType
 
 from msgspec import structs
 
+from engine.core.clock import HOUR_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
-from engine.guard.policy.runs import Denial, RunPolicies
+from engine.guard.policy.runs import Denial, RunPolicies, describe_hold
 from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
-from engine.model.pause_document import describe_pause
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import heartbeat_of, period_of
@@ -51,6 +51,9 @@ OTHER_REGION_RECHECK_US = 1_000_000
 CATCH_UP_MAX = 1000
 """The most fire times of one job in one log entry; the rest follow in the next."""
 
+ALWAYS_LISTED_FIRES = 12
+LISTED_FIRES_MAX = 200
+"""A skip lists its fire times if it has only a few, or up to this many of at most one an hour."""
 
 FAULT_PAUSE_US = 60_000_000
 """How long to wait before retrying a job that could not be planned."""
@@ -106,6 +109,8 @@ def plan(
     new_backlogs: dict[JobId, Backlog | None] = {}
     later: list[tuple[Instant, JobId, Instant]] = []
     errors: list[tuple[JobId, Exception]] = []
+    moved: dict[JobId, dict[Instant, Instant]] = {}
+    trials = view.canaries()
     has_pauses = bool(view.pauses())
     has_regions = regions is not None and not view.locator.is_unconstrained
     for job_id in jobs:
@@ -115,7 +120,8 @@ def plan(
         try:
             denials = policies.denials(job, first, now) if policies is not None else ()
             pauses = view.pauses_for(job) if has_pauses else ()
-            is_restricted = pauses or denials or has_regions or job_id in lines
+            may_move = job.spec.calendar or job.past or job_id in trials
+            is_restricted = pauses or denials or has_regions or may_move or job_id in lines
             if not is_restricted and (fire := _single_fire(view, job, first, now, since)):
                 fires.append(fire)
                 continue
@@ -132,14 +138,18 @@ def plan(
             is_next = line is not None and line is backlog
             blockers = [*pauses, *denials]
             decided = _decide(view, job, first, now, since, blockers, backlog if is_next else None)
+            if isinstance(decided, int):
+                later.append((decided, job_id, first))
+                continue
+            if may_move and (
+                times := moved_times(view, job_id, (fire.fire_us for fire in decided[1]))
+            ):
+                moved[job_id] = times
+            skips += [_with_fire_times(view, job, skip) for skip in decided[0]]
         except Exception as error:  # an internal error in one job must not stop the others
             errors.append((job_id, error))
             later.append((now + FAULT_PAUSE_US, job_id, first))
             continue
-        if isinstance(decided, int):
-            later.append((decided, job_id, first))
-            continue
-        skips += decided[0]
         if line is None:
             fires += decided[1]
         elif not is_busy:
@@ -153,8 +163,32 @@ def plan(
         skips=tuple(skips),
         fires=tuple(fires),
         in_line=tuple(in_line),
+        moved=moved,
     )
     return Plan(command, tuple(later), tuple(errors), new_backlogs)
+
+
+def moved_times(view: View, job_id: JobId, fires: Iterable[Instant]) -> dict[Instant, Instant]:
+    """Return the original times of those fire times that a calendar or a trial has moved."""
+    job = view.job(job_id)
+    originals = {fire_us: view.original_time(job, fire_us) for fire_us in fires} if job else {}
+    return {
+        fire_us: original_us for fire_us, original_us in originals.items() if original_us != fire_us
+    }
+
+
+def _with_fire_times(view: View, job: Job, skip: Skip) -> Skip:
+    """List the fire times of a skip, so that each has its own outcome, unless that is costly."""
+    hours = (skip.last_us - skip.first_us) // HOUR_US
+    if skip.fires > min(LISTED_FIRES_MAX, ALWAYS_LISTED_FIRES + hours):
+        return skip
+    fires = [skip.first_us]
+    if skip.fires > 1:
+        fires += view.fires(job).between(skip.first_us, skip.last_us, skip.fires)
+    times = tuple((fire_us, view.original_time(job, fire_us)) for fire_us in fires)
+    is_plain = times == ((skip.first_us, skip.first_us),)
+    is_complete = len(fires) == skip.fires and fires[-1] == skip.last_us
+    return skip._replace(fire_times=times) if is_complete and not is_plain else skip
 
 
 def _single_fire(view: View, job: Job, first: Instant, now: Instant, since: Instant) -> Fire | None:
@@ -186,7 +220,9 @@ def _skip_for_other_region(
         return gathered
     if first > remote.through_us:
         return now + OTHER_REGION_RECHECK_US
-    return skip_through(job, view.fires(job), first, min(now, remote.through_us), remote.reason)
+    return skip_through(
+        job, view.fires(job), first, min(now, remote.through_us), remote.reason, remote.code
+    )
 
 
 _Decision = tuple[list[Skip], list[Fire]]
@@ -248,15 +284,15 @@ def _plan_missing_pings(
         deadline = max(deadline, since + min(PING_RETRY_US, next_ping_us))
     if now < deadline:
         return deadline
-    end = now - grace_us
+    end, code = now - grace_us, Reason.TOO_LATE
     reason = f"missed: no ping came within {format_duration(grace_us)}"
     outage_end = since - GRACE_US if grace_us >= LONG_PING_GRACE_US else since
     if first + grace_us < outage_end:
-        end = outage_end - grace_us
+        end, code = outage_end - grace_us, Reason.NOT_MONITORED
         reason = "not monitored: the cluster was down when the ping was due"
     elif first < since:
         reason += "; the cluster restarted or changed its leader meanwhile"
-    skip = skip_through(job, schedule, first, end, reason)
+    skip = skip_through(job, schedule, first, end, reason, code)
     if period_us := period_of(job.spec, schedule):
         fires = (end - first) // period_us + 1
         last = first + (fires - 1) * period_us
@@ -270,7 +306,9 @@ def _next_in_line(
     """Plan the next fire time in a job's backlog, skipping earlier ones that would overlap."""
     skips, fire = [], first
     if line.should_skip(first, now):
-        skip = skip_through(job, schedule, first, min(line.free_us - 1, until), OVERLAP)
+        skip = skip_through(
+            job, schedule, first, min(line.free_us - 1, until), OVERLAP, Reason.OVERLAP
+        )
         if skip.next_us is None or skip.next_us > until:
             return [skip], []
         skips, fire = [skip], skip.next_us
@@ -310,11 +348,13 @@ def _pause_decision_time(view: View, pause: Pause, job: Job, first: Instant) -> 
 
 def _skip_paused(job: Job, schedule: Schedule, pause: Pause, first: Instant, now: Instant) -> Skip:
     end = now if pause.until_us is None else min(now, pause.until_us - 1)
-    reason = pause.reason if isinstance(pause, Denial) else describe_pause(pause)
-    return skip_through(job, schedule, first, end, reason)
+    code = pause.code if isinstance(pause, Denial) else Reason.PAUSE
+    return skip_through(job, schedule, first, end, describe_hold(pause), code)
 
 
-def skip_through(job: Job, schedule: Schedule, first: Instant, end: Instant, reason: str) -> Skip:
+def skip_through(
+    job: Job, schedule: Schedule, first: Instant, end: Instant, reason: str, code: Reason
+) -> Skip:
     """Build a skip of a job's fire times from its next one, `first`, up to `end`.
 
     The skip covers at least one fire time, because `first` may come from an earlier release or
@@ -329,6 +369,7 @@ def skip_through(job: Job, schedule: Schedule, first: Instant, end: Instant, rea
         max(1, schedule.count(first - 1, end)),
         schedule.next_after(end),
         reason,
+        code,
     )
 
 
@@ -353,7 +394,9 @@ def _plan_job(
         if is_late:
             return [], [Fire(job.id, job.generation, first, following)]
         reason = "missed: 1 fire time while no leader could decide, of the schedule as it was read"
-        return [Skip(job.id, job.generation, first, first, 1, following, reason)], []
+        return [
+            Skip(job.id, job.generation, first, first, 1, following, reason, Reason.TOO_LATE)
+        ], []
     stale = _skip_beyond_catch_up(
         job, schedule, first, min(until, now - (job.spec.catch_up_us or 0)), since
     )
@@ -378,7 +421,11 @@ def _plan_job(
             f"(missed_run_policy {job.spec.missed_run_policy.value})"
         )
         last = missed.skipped_to if missed.skipped_to is not None else first
-        skips.append(Skip(job.id, job.generation, first, last, missed.skipped, resume, reason))
+        skips.append(
+            Skip(
+                job.id, job.generation, first, last, missed.skipped, resume, reason, Reason.TOO_LATE
+            )
+        )
     fires = [
         Fire(job.id, job.generation, fire, later)
         for fire, later in zip(run, [*run[1:], after][: len(run)], strict=True)
@@ -403,7 +450,7 @@ def _skip_beyond_catch_up(
         f"catch-up window of {format_duration(job.spec.catch_up_us)}"
     )
     following = schedule.next_after(end)
-    return Skip(job.id, job.generation, first, last, fires, following, reason)
+    return Skip(job.id, job.generation, first, last, fires, following, reason, Reason.TOO_LATE)
 
 
 def _due_runs(

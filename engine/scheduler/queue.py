@@ -139,12 +139,14 @@ class DueQueue:
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 
     def _advance_queue(self, job: JobId) -> None:
-        """Schedule a job's first queued run, and the workflow steps that may overtake it."""
+        """Schedule a job's first queued run, and the runs that may overtake it."""
         if job in self._with_queue:
             runs = self._view.open_executions(job)
             if not runs:
                 self._with_queue.remove(job)
-            self._schedule_starts([*runs[:1], *(run for run in runs[1:] if run.part)])
+            can_overtake = any(run.after for run in runs)
+            others = (run for run in runs[1:] if run.part or (can_overtake and run.is_queued))
+            self._schedule_starts([*runs[:1], *others])
 
     def recheck_after_run(self, job: JobId) -> None:
         """Check a job's next fire time again when one of its runs ends."""

@@ -47,7 +47,7 @@ def _startable_runs(
             overlaps = job.spec.concurrency is Concurrency.ALLOW
             if not overlaps or is_held:
                 full.add(job_id)
-            if is_held or (not overlaps and view.is_busy(job_id)):
+            if is_held or view.is_occupied(job):
                 continue
             context = redrive.contexts.get(run)
             if (

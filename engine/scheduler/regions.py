@@ -19,6 +19,7 @@ from engine.federation.turns import (
     was_interrupted,
 )
 from engine.model.jobs.job import Job
+from engine.model.runs.reason import Reason
 from engine.state.view import View
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ class RegionRouter:
             return None
         placing, handoff = whereabouts.placement(job.spec), self._view.replicated.handoff(job.id)
         if placing is None and (reason := whereabouts.residency_violation(job.spec)):
-            return RunElsewhere(now, f"missed: {reason}")
+            return RunElsewhere(now, f"missed: {reason}", code=Reason.TOO_LATE)
         if peer is None or peer.is_discovering:
             return WAIT if placing or handoff or whereabouts.is_shared(job.spec) else None
         if placing is None:
@@ -76,7 +77,9 @@ class RegionRouter:
         if not membership.hands_off:
             if whereabouts.is_withheld(job):
                 reason = whereabouts.residency_violation(job.spec)
-                return RunElsewhere(now, f"missed: {reason}") if reason else None
+                return (
+                    RunElsewhere(now, f"missed: {reason}", code=Reason.TOO_LATE) if reason else None
+                )
             return unconfirmed_turn(
                 job.id,
                 first,

@@ -39,11 +39,15 @@ def variables_of(
         "id": run,
         "work_id": work_id(context.work),
         "scheduled_time": rfc3339(context.fire_us),
-        "date": _local_date(zone, context.fire_us),
+        "date": local_date(zone, context.fire_us),
     }
+    original_us = context.original_us or context.fire_us
+    facts |= {"original_time": rfc3339(original_us), "original_date": local_date(zone, original_us)}
+    if context.upstream:
+        facts["upstream"] = _upstream_values(job, context)
     if context.previous_us:
         facts["previous_time"] = rfc3339(context.previous_us)
-        facts["previous_date"] = _local_date(zone, context.previous_us)
+        facts["previous_date"] = local_date(zone, context.previous_us)
     if job.spec.is_workflow:
         facts |= {"workflow": job.name, "attempt": attempt}
     sealer = view.sealer(job.id)
@@ -58,6 +62,16 @@ def variables_of(
         values |= {"event": events[-1], "events": events}
     inputs = {name: sealer.open(stored) for name, stored in context.inputs.items()}
     return Variables(values, shown).with_value("inputs", combined(inputs))
+
+
+def _upstream_values(job: Job, context: RunContext) -> dict[str, Any]:
+    """Return the value of `run.upstream`. A redacted output is left out, so reading it fails."""
+    return {
+        name.removeprefix(f"{job.namespace}/"): {
+            "outputs": {key: text for key, text in outputs.items() if HIDDEN not in text}
+        }
+        for name, outputs in context.upstream.items()
+    }
 
 
 def workflow_variables(view: View, progress: Progress) -> Variables:
@@ -189,6 +203,7 @@ def _schedule_values(view: View, job: Job, context: RunContext) -> Mapping[str, 
     return matching[0] if matching else {}
 
 
-def _local_date(zone: Zone, instant: Instant) -> str:
+def local_date(zone: Zone, instant: Instant) -> str:
+    """Return the date of an instant in a time zone, such as 2027-01-31."""
     offset_us = zone.offset_at(instant // SECOND_US) * SECOND_US
     return rfc3339(instant + offset_us).partition("T")[0]

@@ -21,27 +21,27 @@ from engine.model.jobs.job import Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
 from engine.model.pause_document import describe_pause
 from engine.model.runs.execution import (
-    EARLIER_RUN,
     EXTERNAL_EPOCH,
     Execution,
     Lease,
     Status,
     Trigger,
 )
-from engine.model.runs.outcome import OVERRUN_SUFFIX, reason_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.broadcast import required_labels
-from engine.state.dependencies import check_dependencies
+from engine.state.dependencies import check_dependencies, with_upstream_outputs
 from engine.state.levels import Rules
 from engine.state.messages.executions import Skip
 from engine.state.pause_index import pauses_for
-from engine.state.run_queue import competing_runs, runs_ahead
+from engine.state.run_queue import competing_runs, runs_ahead, waits_in_turn
 from engine.state.slots import acquire_slots, apply_rate_quota, capacity_for, is_bounded
 from engine.state.state import State
 from engine.state.worker_registry import describe_worker
 
 RARE_US: Final = 12 * 3_600_000_000
 """A fire time that overlaps an open run counts as missed if the next one is this far away."""
+
+EARLIER_RUN: Final = "an earlier run of the job"
 
 Restrictions: TypeAlias = Mapping[JobId, Obstacle]
 """Obstacles from policies and data residency. The proposer finds them with `View.restrictions`."""
@@ -85,7 +85,7 @@ def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:
 def is_outdated(state: State, skip: Skip) -> bool:
     """Return whether a skip was proposed for a pause that a user has ended in the meantime."""
     job = state.jobs.get(skip.job_id) if state.rules.ignores_skips_of_ended_pauses else None
-    if job is None or job.spec.runs_elsewhere or reason_of(skip.reason) is not Reason.PAUSE:
+    if job is None or job.spec.runs_elsewhere or skip.reason_code is not Reason.PAUSE:
         return False
     return pause_of(pauses_for(state, job.id), job, skip.last_us) is None
 
@@ -101,7 +101,7 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
     )
     if overlap := _overlap(state, job, run, is_rare=is_rare):
         return overlap
-    check = check_dependencies(state, job.spec, fire_us)
+    check = check_dependencies(state, job, fire_us)
     if check.reason:
         return Obstacle(Reason.DEPENDENCY, check.reason, check.experiment)
     return None if check.after else _lack_of_capacity(state, job, run)
@@ -110,12 +110,13 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
 def admit_fire(state: State, job: Job, run: Execution) -> Execution | Obstacle:
     """Admit the new run of a fire time that is not skipped."""
     spec, at = job.spec, state.now
-    if spec.dependencies and (check := check_dependencies(state, spec, run.scheduled_us)).after:
+    if spec.dependencies and (check := check_dependencies(state, job, run.scheduled_us)).after:
         due_us = at + spec.dependencies.timeout_us
         return structs.replace(run, due_us=due_us, after=check.after, waited=check.summary)
+    run = with_upstream_outputs(state, job, run)
     # A replaced run is still open while its command is being terminated.
     if spec.concurrency is not _ALLOW and job.id in state.open_by_job:
-        queued = structs.replace(run, due_us=run.due_us or at, waited=EARLIER_RUN)
+        queued = structs.replace(run, due_us=run.due_us or at, waited=EARLIER_RUN, in_queue=True)
         return apply_rate_quota(state, queued)
     run = apply_rate_quota(state, run)
     return run if run.due_us > at else admit(state, run, {})
@@ -128,8 +129,8 @@ def _overlap(state: State, job: Job, run: Execution, *, is_rare: bool) -> Obstac
         reason, text = Reason.OVERLAP, f"execution {other.id} is still open"
         text += f", and waits for {other.waits_for}" if other.waits_for else ""
         if is_rare:
-            reason, text = Reason.OVERRUN, text + OVERRUN_SUFFIX
-    elif policy is _QUEUE and len(open_ids) > limits.QUEUED_RUNS.maximum:
+            reason, text = Reason.OVERRUN, f"{text}; the job is not due again for at least 12 hours"
+    elif (policy is _QUEUE or waits_in_turn(job)) and len(open_ids) > limits.QUEUED_RUNS.maximum:
         other = state.executions[open_ids[0]]
         reason, text = (
             Reason.QUEUE_FULL,
@@ -185,7 +186,9 @@ def admit(
     if run.wants and not has_worker:
         return run
     if not has_worker and _waits_for_turn(state, job, run):
-        return structs.replace(run, waited=EARLIER_RUN, permits=(), awaits="")
+        return structs.replace(run, waited=EARLIER_RUN, in_queue=True, permits=(), awaits="")
+    if run.in_queue:
+        run = structs.replace(run, in_queue=UNSET)
     running = _as_running(state, job, run)
     needs_worker = bool(job.spec.labels) and not has_worker
     # A run whose worker is absent must not block others, so it only takes a slot when it starts.
@@ -259,6 +262,7 @@ def _held(state: State, run: Execution, obstacle: Obstacle) -> Execution:
     return structs.replace(
         run,
         hold=obstacle.reason,
+        in_queue=UNSET,
         waited=obstacle.description,
         due_us=run.due_us if run.hold or run.wants else state.now,
         permits=run.permits if run.is_admitted else (),
@@ -270,7 +274,7 @@ def _held(state: State, run: Execution, obstacle: Obstacle) -> Execution:
 def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
     """Check a run's dependencies again. The returned run is due if it may go on."""
     job, at = state.jobs[run.job_id], state.now
-    check = check_dependencies(state, job.spec, run.scheduled_us)
+    check = check_dependencies(state, job, run.scheduled_us)
     if check.after and run.due_us > at:
         return structs.replace(run, after=check.after, waited=check.summary)
     if check.after and job.spec.dependencies:
@@ -280,6 +284,7 @@ def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
         )
     if check.reason:
         return Obstacle(Reason.DEPENDENCY, check.reason, check.experiment)
+    run = with_upstream_outputs(state, job, run)
     if run.planned_us > at:
         return structs.replace(run, after=(), due_us=run.planned_us, waited="")
     # The run's lateness is measured from now.

@@ -43,8 +43,8 @@ class Cap:
     usage: Callable[[State], Counter[str]]
     by_trigger: Callable[[State], Mapping[str, int]] = lambda _: {}
     full_at: float = 1.0
-    shared_message: str
-    shared_hint: str
+    shared_message: str = ""
+    shared_hint: str = ""
 
     @property
     def limit(self) -> Limit:
@@ -229,6 +229,14 @@ REDRIVES: Final = Cap(
     shared_message="20 redrives are running, which is the most",
     shared_hint="wait for a redrive to finish, or cancel one",
 )
+REPAIRS: Final = Cap(
+    row=lambda: limits.REPAIRS,
+    field="jobs",
+    total=lambda state: len(state.work.repairs),
+    usage=lambda state: Counter(
+        repair.namespaces[0] for repair in state.work.repairs.values() if repair.queues
+    ),
+)
 TEMPLATES: Final = Cap(
     row=lambda: limits.TEMPLATES,
     field="name",
@@ -247,5 +255,5 @@ WORKERS: Final = Cap(
 )
 CAPS: Final = (
     *(WAITING_EVENT_RUNS, WAITING_EVENT_BYTES, RESOURCES, PAUSES),
-    *(BACKFILLS, REDRIVES, TEMPLATES, WORKERS),
+    *(BACKFILLS, REDRIVES, REPAIRS, TEMPLATES, WORKERS),
 )

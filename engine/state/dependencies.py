@@ -1,36 +1,33 @@
-"""Job dependencies: the outcomes of upstream fire times, and the runs that wait for them.
+"""Checks a run's dependencies against the work in the state.
 
-A run with fire time T waits for each dependency's run for its latest fire time at or before T. This
-does not require reading a schedule. If the dependency's next fire time is at or before T, that fire
-time is still undecided. Otherwise it is the latest one that was decided.
-
-These functions only read the state; the state machine's rules update it.
+This does not require reading a schedule. If an upstream job's next fire time is at or before the
+run's, that fire time is still undecided. Otherwise its timeline has the work that the run needs.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from itertools import islice
-from operator import attrgetter
 from typing import Final, NamedTuple
 
-from engine.core.clock import rfc3339
+from msgspec import structs
+
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.jobs.dependencies import Condition
-from engine.model.jobs.job import JobSpec
+from engine.model.jobs.job import Job
+from engine.model.jobs.requirements import (
+    judge,
+    judge_previous,
+    latest_work,
+    outputs_of,
+    previous_time,
+    previous_work,
+    required_work,
+)
 from engine.model.runs.execution import Execution, Status
-from engine.state.dependency_state import FireOutcome
+from engine.model.runs.work import WorkRecord, unscheduled_work
+from engine.state.released.conversion import released_timeline
+from engine.state.repeats import open_run
 from engine.state.state import State
-
-LISTED_DEPENDENCIES_MAX: Final = 3
-"""Maximum number of dependencies that a waiting run's description lists by name."""
-_STATUS_PHRASES: Final = {
-    Status.FAILED: "failed",
-    Status.CANCELLED: "was cancelled",
-    Status.UNKNOWN: "is unknown",
-    Status.SKIPPED: "was not run",
-}
-_FIRE_TIME_KEY: Final = attrgetter("fire_us")
 
 
 class DependencyCheck(NamedTuple):
@@ -56,60 +53,80 @@ def job_id_by_name(state: State, name: str) -> JobId:
     return state.by_name.get(namespace, {}).get(job_name, "")
 
 
-def outcome_index(fates: list[FireOutcome], at: Instant) -> int:
-    """Return the index of the fire time outcome covering an instant, or -1 if all are later."""
-    return bisect_right(fates, at, key=_FIRE_TIME_KEY) - 1
+def as_dependency(state: State, work: WorkRecord) -> WorkRecord:
+    """Return work as a dependent sees it, which also waits for a repeat and accepts a stand-in."""
+    if work.stand_in and work.status is not Status.SUCCESS:
+        work = structs.replace(work, run=work.stand_in[0], status=work.stand_in[1])
+    if work.status in (Status.SUCCESS, Status.PENDING):
+        return work
+    if run := open_run(state, work.job_id, work.key):
+        return work.opened(run.id)
+    return work.opened() if state.work.is_in_repair(work.key) else work
 
 
-def fire_outcome_at(state: State, job_id: JobId, at: Instant) -> FireOutcome | None:
-    """Return the outcome of a job's latest fire time at or before an instant.
-
-    Return None if that fire time has not been decided yet.
-    """
-    next_us = state.next_us.get(job_id)
-    if job_id in state.unaimed or (next_us is not None and next_us <= at):
+def work_at(state: State, job_id: JobId, at: Instant) -> WorkRecord | None:
+    """Return a job's latest fire time at or before an instant; None if it is still undecided."""
+    if job_id in state.unaimed or state.next_us.get(job_id, at + 1) <= at:
         return None
-    fates = state.awaited.fates.get(job_id, [])
-    index = outcome_index(fates, at)
-    if index < 0:
-        return FireOutcome(
-            fire_us=0, last_us=at + 1, status=Status.SKIPPED, reason="it had no fire time"
-        )
-    return fates[index]
+    if not state.records_work:
+        return latest_work(job_id, released_timeline(state, job_id), at)
+    return as_dependency(state, latest_work(job_id, state.work.timeline_of(job_id), at))
 
 
-def check_dependencies(state: State, spec: JobSpec, at: Instant) -> DependencyCheck:
+def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]]:
+    """Return the work of each upstream job that a fire time needs."""
+    required, previous_us = {}, previous_time(state.work.timeline_of(job.id), at)
+    for name in job.spec.depends_on:
+        job_id = job_id_by_name(state, name)
+        latest, upstream = work_at(state, job_id, at), state.jobs.get(job_id)
+        if latest is None:
+            last_us = at if state.next_us.get(job_id) == at else at + 1
+            required[name] = [unscheduled_work(job_id, at, last_us, "").opened()]
+        elif upstream and state.records_work:
+            # An upstream without a schedule may also be started while the run waits.
+            until_us = at if upstream.spec.has_schedule else max(at, state.now)
+            works = required_work(
+                job, until_us, previous_us, upstream, state.work.timeline_of(job_id)
+            )
+            required[name] = [as_dependency(state, work) for work in works]
+        else:
+            required[name] = [latest]
+    return required
+
+
+def check_dependencies(state: State, job: Job, at: Instant) -> DependencyCheck:
     """Check whether a job's dependencies allow the run for fire time `at` to start."""
-    dependencies = spec.dependencies
+    dependencies = job.spec.dependencies
     if dependencies is None:
         return DEPENDENCIES_MET
-    jobs, open_ = [], []
-    met_count, unmet, experiments = 0, [], []
-    for name in dependencies.depends_on:
-        job_id = job_id_by_name(state, name)
-        jobs.append(job_id)
-        fate = fire_outcome_at(state, job_id, at)
-        if fate is None:
-            is_next = state.next_us.get(job_id) == at
-            open_.append(f"{name} of {rfc3339(at)}" if is_next else name)
-        elif fate.status is Status.PENDING:
-            open_.append(f"{name} of {rfc3339(fate.fire_us)}")
-        elif _meets_condition(fate.status, dependencies.condition):
-            met_count += 1
-        else:
-            unmet.append(_describe_outcome(name, fate, at))
-            experiments.append(fate.experiment or "")
-    if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
-        is_settled = bool(unmet) or not open_
-    else:
-        is_settled = bool(met_count) or not open_
-        unmet = [] if met_count else unmet
-    if not is_settled:
-        return DependencyCheck(after=tuple(jobs), summary=_join_names(open_))
-    if not unmet:
+    verdict = judge(dependencies, at, _required(state, job, at))
+    if verdict.unmet and not dependencies.wait_for_repair:
+        return DependencyCheck(
+            reason=f"dependencies: {verdict.unmet}", experiment=verdict.experiment
+        )
+    after = [job_id_by_name(state, name) for name in dependencies.depends_on]
+    if dependencies.wait_for_previous and not any(verdict):
+        previous = previous_work(state.work.timeline_of(job.id), at)
+        # A manual run does not stand in, because it would leave a gap in the job's own work.
+        works = [as_dependency(state, structs.replace(work, stand_in=None)) for work in previous]
+        verdict, after = judge_previous(job, at, works), [job.id]
+    if not any(verdict):
         return DEPENDENCIES_MET
-    experiment = experiments[0] if all(experiments) else ""
-    return DependencyCheck(reason=f"dependencies: {_join_names(unmet)}", experiment=experiment)
+    summary = verdict.awaits or f"a repair, because {verdict.unmet}"
+    return DependencyCheck(after=tuple(after), summary=summary)
+
+
+def upstream_outputs(state: State, job: Job, at: Instant) -> dict[str, dict[str, str]]:
+    """Return the outputs of the work that a job's current fire time depends on."""
+    return outputs_of(_required(state, job, at))
+
+
+def with_upstream_outputs(state: State, job: Job, run: Execution) -> Execution:
+    """Return a first run with the outputs that it reads. A repeat gets them from the history."""
+    if not job.spec.reads_upstream or run.is_repeat or run.full_context.upstream:
+        return run
+    upstream = upstream_outputs(state, job, run.scheduled_us)
+    return structs.replace(run, context=structs.replace(run.full_context, upstream=upstream))
 
 
 def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
@@ -117,35 +134,15 @@ def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
 
     One run of every group must end before the dependent run can start.
     """
-    dependencies = state.jobs[execution.job_id].spec.dependencies
+    job = state.jobs[execution.job_id]
+    dependencies = job.spec.dependencies
     if dependencies is None or execution.id in state.awaited.ready:
         return []
-    fates = [fire_outcome_at(state, job_id, execution.scheduled_us) for job_id in execution.after]
-    runs = [fate.runs[-1] for fate in fates if fate and fate.status is Status.PENDING]
+    required = _required(state, job, execution.scheduled_us).values()
+    runs = [work.run for works in required for work in works if work.status is Status.PENDING]
     if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
-        return [[run] for run in runs]
-    return [runs] if runs and None not in fates else []
-
-
-def _meets_condition(status: Status, condition: Condition) -> bool:
-    if condition is Condition.ALL_COMPLETE:
-        return True
-    if condition is Condition.ANY_COMPLETE:
-        return status is not Status.SKIPPED
-    return status is Status.SUCCESS
-
-
-def _describe_outcome(name: str, fate: FireOutcome, at: Instant) -> str:
-    when = f" of {rfc3339(fate.last_us)}" if fate.last_us <= at else ""
-    reason = f" ({fate.reason})" if fate.reason else ""
-    return f"{name}{when} {_STATUS_PHRASES[fate.status]}{reason}"
-
-
-def _join_names(names: list[str]) -> str:
-    if len(names) > LISTED_DEPENDENCIES_MAX:
-        names = [*names[:LISTED_DEPENDENCIES_MAX], f"{len(names) - LISTED_DEPENDENCIES_MAX} more"]
-    *first, last = names
-    return f"{', '.join(first)} and {last}" if first else last
+        return [[run] for run in runs if run]
+    return [runs] if runs and all(runs) else []
 
 
 def runs_to_recheck(state: State, most: int) -> list[Execution]:

@@ -1,4 +1,4 @@
-"""The replicated records from which job dependencies are checked."""
+"""The indexes of dependent jobs and their waiting runs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.model.runs.execution import Status
 
 
 class FireOutcome(Record, frozen=True):
-    """The outcome of a job's fire times from `fire_us` to `last_us` (usually just one).
+    """The outcome of a job's fire times from `fire_us` to `last_us`, up to release 0.1.3.
 
     The status is `pending` until the run ends. `runs` holds the original run and its latest rerun.
     `experiment` is set if a chaos experiment caused the outcome.
@@ -32,7 +32,7 @@ class DependencyState:
 
     Attributes:
         users: the jobs that depend on it.
-        fates: the outcomes of its latest fire times, in ascending order.
+        fates: the timeline of releases up to 0.1.3; see `released/`.
         waiting: the runs that are waiting for it.
         ready: waiting runs to check again, because a dependency was decided since their last check.
     """

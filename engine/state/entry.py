@@ -17,7 +17,9 @@ import msgspec
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, RequestId
 from engine.core.version import LEVEL
+from engine.state.levels import rules_at
 from engine.state.messages import COMMANDS, NO_ORIGIN, Command, Origin
+from engine.state.released.skips import with_untyped_skips
 
 LEGACY_ENTRY_VERSION = 1
 """The version of every log entry that follows the rules from before `RULES_LEVEL`."""
@@ -81,7 +83,9 @@ _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 
 def encode(entry: Entry) -> bytes:
     """Serialize an entry for the Raft log."""
-    body = msgspec.Raw(_encoder.encode(entry.command))
+    is_typed = rules_at(entry.level).records_work
+    command = entry.command if is_typed else with_untyped_skips(entry.command)
+    body = msgspec.Raw(_encoder.encode(command))
     version = entry.level if entry.level >= RULES_LEVEL else LEGACY_ENTRY_VERSION
     return _encoder.encode(
         _Envelope(

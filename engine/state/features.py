@@ -16,6 +16,7 @@ import msgspec
 from engine.core import limits
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Concurrency, JobSpec, Target
+from engine.model.runs.inputs import run_values_read
 from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, has_fixed_start, is_reboot
 from engine.timing.union import SEPARATOR
@@ -124,6 +125,12 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((6, "run.work_id in an expression"))
     if any(part.webhook.whole_response is not None for part in spec.parts):
         requirements.append((6, "webhook.whole_response of a job"))
+    if spec.dependencies and (options := spec.dependencies.options):
+        requirements.append((6, f"dependencies.{options[0]} of a job"))
+    if spec.has_expressions and run_values_read(spec) & {("original_date",), ("original_time",)}:
+        requirements.append((6, "the original time of a run"))
+    if spec.reads_upstream:
+        requirements.append((6, "the outputs of a job's dependencies"))
     if spec.concurrency is Concurrency.QUEUE:
         requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):

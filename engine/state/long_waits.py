@@ -12,7 +12,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
 from engine.model.workflows.workflow import graph_of
 from engine.state.deadlocks import blocked_steps
-from engine.state.dependencies import fire_outcome_at
+from engine.state.dependencies import work_at
 from engine.state.slots import describe_slot, first_unavailable_slot
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ def _late_dependencies(state: State, run: Execution, now: Instant, limit_us: int
     if now - (run.due_us - timeout_us) <= max(limit_us, timeout_us // 2):
         return
     for job_id in run.after:
-        fate, job = fire_outcome_at(state, job_id, run.scheduled_us), state.jobs.get(job_id)
+        fate, job = work_at(state, job_id, run.scheduled_us), state.jobs.get(job_id)
         if job is not None and (fate is None or fate.status is Status.PENDING):
             yield f"the dependency {job.namespace}/{job.name}"
 

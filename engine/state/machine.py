@@ -12,11 +12,11 @@ from typing import Final
 
 from msgspec import structs
 
-from engine.core.ids import Instant
 from engine.model.jobs.job import EarlierRelease
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
+from engine.state.released.conversion import convert_records
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
@@ -60,6 +60,8 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
         if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
             _mark_stored_jobs(state)
             mark_stored_rules(state)
+        if rules.records_work and not state.records_work:
+            convert_records(state)
         state.level = level
         release_workflow_slots(state)
     person = ensure_pseudonym(state, entry.actor, index) if entry.origin.salt else ""
@@ -67,7 +69,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     if remembered is not None:
         is_other = entry.sent and remembered.sent and entry.sent != remembered.sent
         first_result = IDEMPOTENCY_KEY_REUSED if is_other else remembered.result
-        repeat = _committed(index, state.now, entry, (), first_result, person)
+        repeat = _committed(index, state, entry, (), first_result, person)
         return replace(repeat, repeated=True)
     is_replicated = entry.origin.notes is not None
     context = Context(index, state.now, entry.actor, entry.request_id, rules, is_replicated)
@@ -81,7 +83,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
             events.append(event)
     if entry.request_id:
         _remember(state, entry, result)
-    committed = _committed(index, state.now, entry, tuple(events), result, person)
+    committed = _committed(index, state, entry, tuple(events), result, person)
     watched = state.subscriptions.watched
     return replace(committed, watched=watched) if watched else committed
 
@@ -130,11 +132,11 @@ def _remember(state: State, entry: Entry, result: Result) -> None:
 
 
 def _committed(
-    index: int, at: Instant, entry: Entry, events: tuple[Event, ...], result: Result, person: str
+    index: int, state: State, entry: Entry, events: tuple[Event, ...], result: Result, person: str
 ) -> Committed:
     return Committed(
         index=index,
-        at=at,
+        at=state.now,
         actor=entry.actor,
         kind=entry.kind,
         target=entry.command.audit_subject,
@@ -142,4 +144,5 @@ def _committed(
         result=result,
         origin=structs.replace(entry.origin, notes=None) if entry.origin.notes else entry.origin,
         person=person,
+        records_work=state.records_work,
     )

@@ -1,4 +1,4 @@
-"""Records each job's latest result and unrepaired losses, which decide its health."""
+"""Records the outcome of work when a run ends or fire times are skipped."""
 
 from __future__ import annotations
 
@@ -6,206 +6,134 @@ from typing import Final
 
 from msgspec import UNSET, structs
 
-from engine.core.ids import Instant
-from engine.model.jobs.health import LastRun, Loss, LostWork
-from engine.model.jobs.job import AfterLastRun
+from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.outcome import Outcome, outcome_of, reason_of
-from engine.model.runs.reason import Reason
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.work import WorkRecord, open_work, range_key
+from engine.state import health
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
-from engine.state.repairs import decides_work, record_repair, settles_work
+from engine.state.released import fates, losses
+from engine.state.repeats import record_repeated_parts, remember
 from engine.state.state import State
+from engine.state.timelines import extend_timeline, has_timeline, note_end
 
-UNREPAIRED_MAX: Final = 7
-"""How many of a job's losses are stored separately. Older ones are merged into a range."""
-
+REASON_MAX: Final = 200
 _SUCCESS: Final = Status.SUCCESS
 
 
 def record_skip(state: State, event: FiresSkipped) -> None:
-    """Update a job's latest result with fire times that did not run."""
-    last = state.last_runs.get(event.job.id)
-    result = _following(last, event.last_us, Status.SKIPPED, is_injected=bool(event.experiment))
-    outcome = outcome_of_skip(event)
-    if outcome.is_loss and state.rules.records_losses and not event.experiment:
-        loss = Loss(outcome=outcome, fire_us=event.last_us, run=event.id, count=event.fires)
-        result = _with_loss(state, result, loss, event.first_us)
-    state.last_runs[event.job.id] = result
+    """Record fire times that did not run."""
+    if not state.records_work:
+        fates.note_skip(state, event)
+        losses.record_skip(state, event)
+        return
+    job_id = event.job.id
+    whole = WorkRecord(
+        key=range_key(job_id, event.first_us, event.last_us),
+        job_id=job_id,
+        fire_us=event.first_us,
+        last_us=event.last_us,
+        fires=event.fires,
+        outcome=event.outcome,
+        status=Status.SKIPPED,
+        run=event.id,
+        decided_us=state.now,
+        decided_index=state.applied_index,
+        experiment=event.experiment,
+    )
+    works = [whole if whole.is_range else whole.at(whole.fire_us)]
+    if has_timeline(state, job_id):
+        works = _separated(structs.replace(whole, reason=event.reason[:REASON_MAX]), event)
+        extend_timeline(state, works)
+    health.after_skip(state, works)
 
 
-def outcome_of_skip(event: FiresSkipped) -> Outcome:
-    """Return what skipped fire times mean for their job.
-
-    A pause is meant to be temporary, so a job that would delete itself afterwards has missed them.
-    """
-    is_final = event.next_us is None and event.job.spec.after_last_run is AfterLastRun.DELETE
-    if is_final and reason_of(event.reason) in (Reason.PAUSE, Reason.POLICY):
-        return Outcome.MISSED
-    return outcome_of(Status.SKIPPED, event.reason)
+def _separated(whole: WorkRecord, event: FiresSkipped) -> list[WorkRecord]:
+    """Return a record for each known fire time of a skip, and a range for the others."""
+    if event.fire_times:
+        return [whole.at(fire_us) for fire_us, _ in event.fire_times]
+    earlier = structs.replace(whole, last_us=whole.last_us - 1, fires=whole.fires - 1)
+    return [earlier, whole.at(whole.last_us)] if earlier.fires else [whole.at(whole.last_us)]
 
 
 def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> None:
-    """Update a job's latest result, and the recent repairs, with a run that has ended."""
-    run = event.execution
-    last = state.last_runs.get(run.job_id)
-    is_usual = run.context is UNSET and (last is None or last.loss is UNSET)
-    if is_usual and event.status is _SUCCESS and not (run.backfill or is_injected):
+    """Record a run that has ended. `is_injected` keeps it from changing its job's health."""
+    if not state.records_work:
+        fates.note_end(state, event)
+        losses.record_end(state, event, is_injected=is_injected)
+        return
+    run, ledger = event.execution, state.work
+    if event.status is _SUCCESS and run.job_id in state.open_by_job:
+        _inform_other_runs(state, run)
+    is_usual = (
+        event.status is _SUCCESS and run.context is UNSET and not (run.backfill or is_injected)
+    )
+    if is_usual and run.job_id not in ledger.losses and run.job_id not in ledger.timelines:
         state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
         return
-    outcome = outcome_of(event.status, event.reason)
-    was_repaired = run.is_repeat and run.full_context.work in state.repairs
-    if (run.is_repeat or run.part) and state.rules.records_repairs:
-        record_repair(state, event)
-    is_repair = run.is_repeat and _needs_repair(run) and settles_work(event) and not is_injected
-    if is_repair and last and last.loss and last.loss.unrepaired:
-        state.last_runs[run.job_id] = _repaired(last, last.loss, event, is_again=was_repaired)
-        return
-    if run.is_repeat and not _concerns_latest_result(last, event):
+    work = _result(state, event)
+    if event.decides_work:
+        _store(state, event, work)
+        health.after_run(state, run, work, is_injected=is_injected)
+    if run.is_repeat or run.part:
+        record_repeated_parts(state, event)
+    note_end(state, work)
+
+
+def _inform_other_runs(state: State, success: Execution) -> None:
+    """Mark the open runs of work that has just succeeded, so that they cannot fail it."""
+    for key in state.open_by_job[success.job_id]:
+        other = state.executions[key]
         if (
-            run.backfill
-            and outcome is Outcome.FAILED
-            and state.rules.records_losses
-            and not is_injected
+            other.scheduled_us == success.scheduled_us
+            and other.full_context.work == success.full_context.work
         ):
-            last = last or LastRun(run.scheduled_us, event.status)
-            state.last_runs[run.job_id] = _with_lost_run(state, last, run, outcome)
-        return
-    result = _following(last, run.scheduled_us, event.status, is_injected=is_injected)
-    state.last_runs[run.job_id] = result if is_injected else _judged(state, result, event, outcome)
+            state.executions[key] = structs.replace(other, repeats_success=True)
 
 
-def _following(
-    last: LastRun | None, scheduled_us: Instant, status: Status, *, is_injected: bool
-) -> LastRun:
-    """Return the result after `last`. One that an experiment caused keeps the last real result."""
-    if last is None:
-        return LastRun(scheduled_us, status, before_experiment=None if is_injected else UNSET)
-    real = last.real if is_injected else UNSET
-    return LastRun(scheduled_us, status, last.failures, real, last.loss)
+def _result(state: State, event: ExecutionEnded) -> WorkRecord:
+    """Return the record that a run's work has if this run decides it."""
+    run, job = event.execution, state.jobs[event.execution.job_id]
+    work = open_work(run)
+    before = state.work.records.get(work.key, work)
+    is_in_use = work.cause in (Trigger.EVENT, Trigger.WORKFLOW) or not job.spec.has_schedule
+    has_outputs = event.status is _SUCCESS and job.id in state.awaited.users
+    report = event.result.report if event.result and has_outputs else None
+    return structs.replace(
+        work,
+        outcome=event.outcome,
+        status=event.status,
+        reason=event.reason[:REASON_MAX] if event.status is Status.SKIPPED else "",
+        decided_us=state.now,
+        decided_index=state.applied_index,
+        experiment=run.failed_by,
+        outputs=report.outputs if report else before.outputs if before.stand_in else {},
+        stand_in=before.stand_in,
+        while_disabled=is_in_use and not (run.is_reported or job.enabled),
+    )
 
 
-def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outcome) -> LastRun:
-    """Return a job's latest result with the failures and the loss that a run's outcome leaves."""
+def _store(state: State, event: ExecutionEnded, work: WorkRecord) -> None:
     run = event.execution
-    if outcome is Outcome.SUCCEEDED:
-        return _after_success(state, result, run)
-    if outcome is Outcome.FAILED:
-        result = structs.replace(result, failures=result.failures + 1)
-        if state.rules.pauses_after_failures and state.jobs[run.job_id].spec.pause_after_failures:
-            state.failed_jobs.append(run.job_id)
-    elif outcome is Outcome.SKIPPED or not run.full_context.cause.has_fire_time:
-        return result
-    return _with_lost_run(state, result, run, outcome) if state.rules.records_losses else result
+    if run.is_repeat and event.settles_work and not run.repeats_success:
+        _count_in_ranges(state, work)
+    if run.is_repeat or run.part:
+        remember(state, work)
+    elif work.key in state.work.records:
+        state.work.records[work.key] = work
 
 
-def _needs_repair(run: Execution) -> bool:
-    """Return whether a run's work is a fire time or an event, for which only its repeats count."""
-    return run.full_context.cause in (Trigger.SCHEDULE, Trigger.BACKFILL, Trigger.EVENT)
-
-
-def _after_success(state: State, result: LastRun, run: Execution) -> LastRun:
-    """Return a result after a success, which does not make up for work that was due later."""
-    if not (loss := result.loss):
-        return _with_only(result, [])
-    # A mark shows nothing about other work, and a job that deleted itself could not be repaired.
-    will_delete = state.jobs[run.job_id].spec.after_last_run is AfterLastRun.DELETE
-    is_last_chance = will_delete and run.job_id not in state.next_us
-    if loss.unrepaired and (is_last_chance or (run.is_repeat and not run.started_us)):
-        return _with_only(result, [*loss.unrepaired])
-    since_us = run.started_us if run.part else run.scheduled_us
-    later = [work for work in loss.unrepaired if since_us < work.last_us <= state.now]
-    if not later and since_us < loss.fire_us <= state.now:
-        return structs.replace(result, loss=structs.replace(loss, unrepaired=()))
-    return _with_only(result, later)
-
-
-def _with_lost_run(state: State, result: LastRun, run: Execution, outcome: Outcome) -> LastRun:
-    job, fire_us = state.jobs[run.job_id], run.scheduled_us
-    is_automatic = run.full_context.cause in (Trigger.EVENT, Trigger.WORKFLOW)
-    is_in_use = (is_automatic or not job.spec.has_schedule) and not run.is_reported
-    is_in_use |= bool(result.loss and result.loss.while_disabled)
-    loss = Loss(
-        outcome=outcome, fire_us=fire_us, run=run.id, while_disabled=is_in_use and not job.enabled
-    )
-    listed = result.loss.unrepaired if result.loss and run.is_repeat else ()
-    is_listed = any(work.first_us <= fire_us <= work.last_us for work in listed)
-    return _with_loss(
-        state, result, loss, fire_us if _needs_repair(run) and not is_listed else None
-    )
-
-
-def _with_loss(state: State, result: LastRun, loss: Loss, first_us: Instant | None) -> LastRun:
-    """Add a loss to a result. `first_us` is its first fire time, if it needs its own repair."""
-    count = loss.count + (result.loss.count if result.loss else 0)
-    lost = [*result.loss.unrepaired] if result.loss else []
-    if first_us is not None:
-        work = LostWork(
-            outcome=loss.outcome,
-            first_us=first_us,
-            last_us=loss.fire_us,
-            run=loss.run,
-            fires=loss.count,
-        )
-        lost = sorted([*lost, work], key=lambda work: work.last_us)
-    if len(lost) > UNREPAIRED_MAX:
-        oldest, second = lost[:2]
-        since_us = min(oldest.first_us, second.first_us)
-        lost[:2] = [structs.replace(second, first_us=since_us, fires=oldest.fires + second.fires)]
-    if result.loss and loss.fire_us < result.loss.fire_us <= state.now:
-        loss = result.loss
-    loss = structs.replace(loss, count=count, recorded_us=state.now, unrepaired=tuple(lost))
-    return structs.replace(result, loss=loss)
-
-
-def _repaired(last: LastRun, loss: Loss, repair: ExecutionEnded, *, is_again: bool) -> LastRun:
-    """Return a job's latest result after a repair, which makes up for its own fire time only."""
-    lost, fire_us = [*loss.unrepaired], repair.execution.scheduled_us
-    for position, work in enumerate(lost):
-        # A range only counts its repairs, so it must not count the same one twice.
-        is_counted = is_again and work.first_us < work.last_us
-        if work.first_us <= fire_us <= work.last_us and not is_counted:
-            lost[position] = structs.replace(work, fires=work.fires - 1)
-            remaining = [work for work in lost if work.fires]
-            # Unlike a success, a mark does not show that later manual runs would work.
-            if not (remaining or repair.execution.started_us) and work.last_us < loss.fire_us:
-                return structs.replace(last, loss=structs.replace(loss, unrepaired=()))
-            has_recovered = not remaining and last.status in (Status.FAILED, Status.UNKNOWN)
-            if has_recovered or fire_us == last.scheduled_us:
-                last = structs.replace(last, status=repair.status, before_experiment=UNSET)
-            return _with_only(last, remaining)
-    return last
-
-
-def _with_only(result: LastRun, lost: list[LostWork]) -> LastRun:
-    """Return a job's latest result after a success that leaves only some of its losses."""
-    if not (result.loss and lost):
-        return structs.replace(result, failures=0, loss=UNSET)
-    latest = lost[-1]
-    loss = structs.replace(
-        result.loss,
-        outcome=latest.outcome,
-        fire_us=latest.last_us,
-        run=latest.run,
-        count=sum(work.fires for work in lost),
-        unrepaired=tuple(lost),
-    )
-    failures = sum(work.fires for work in lost if work.outcome is Outcome.FAILED)
-    return structs.replace(result, failures=min(failures, result.failures), loss=loss)
-
-
-def _concerns_latest_result(last: LastRun | None, event: ExecutionEnded) -> bool:
-    """Return whether a repeat changes its job's latest result, unlike one of older work."""
-    repeat = event.execution
-    if repeat.context is UNSET or last is None:
-        return not repeat.backfill
-    if repeat.backfill and event.status is not _SUCCESS:
-        return False  # its failures must not pause the job
-    was_done = last.status is _SUCCESS and last.scheduled_us == repeat.scheduled_us
-    if not decides_work(Outcome.SUCCEEDED if was_done else Outcome.FAILED, event):
-        return False
-    if last.loss:
-        is_latest = last.status is not _SUCCESS or repeat.scheduled_us >= last.scheduled_us
-        return is_latest and repeat.scheduled_us >= last.loss.fire_us
-    # Below level 5, a skip replaced the fire time of the failure before it.
-    is_unknown = bool(last.failures) and last.status in (Status.SKIPPED, Status.CANCELLED)
-    return is_unknown or repeat.scheduled_us >= last.scheduled_us
+def _count_in_ranges(state: State, repaired: WorkRecord) -> None:
+    """Subtract newly repaired work from the ranges that count it instead of listing it."""
+    ledger, job_id = state.work, repaired.job_id
+    before = ledger.records.get(repaired.key)
+    if before and before.outcome is Outcome.SUCCEEDED:
+        return
+    indexes = ledger.losses.get(job_id, ()), ledger.timelines.get(job_id, ())
+    for key in {key for index in indexes if repaired.key not in index for key in index}:
+        work = ledger.records[key]
+        if work.is_range and work.fire_us <= repaired.fire_us <= work.last_us:
+            work = structs.replace(work, fires=work.fires - 1)
+            if work.fires <= 0:
+                work = structs.replace(work, outcome=Outcome.SUCCEEDED, status=_SUCCESS)
+            ledger.records[key] = work

@@ -14,7 +14,6 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
-from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.state import State
 
@@ -44,7 +43,7 @@ def confirms_stop(state: State, run: Execution) -> bool:
 def is_stop_unconfirmed(state: State, run: Execution, result: AttemptResult) -> bool:
     """Return whether a statement or SSH command may have outlived its cancellation or timeout."""
     is_lost = bool(run.stop_reason) and result.outcome is AttemptOutcome.LOST
-    return (is_lost or result.error.endswith(UNCONFIRMED_SUFFIX)) and has_session_work(state, run)
+    return (is_lost or bool(result.is_unconfirmed)) and has_session_work(state, run)
 
 
 def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Execution:
@@ -76,4 +75,4 @@ def may_still_run(ended: ExecutionEnded) -> bool:
         return False
     is_watched = ended.job.spec.has_remote_work or bool(ended.execution.stop_reason)
     is_lost = is_watched and result.outcome is AttemptOutcome.LOST
-    return is_lost or result.error.endswith(UNCONFIRMED_SUFFIX)
+    return is_lost or bool(result.is_unconfirmed)

@@ -10,13 +10,19 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
-from engine.model.jobs.job import Concurrency
+from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Execution
 from engine.state.step_overlap import starts_after
 
 if TYPE_CHECKING:
     from engine.state.state import State
+
+
+def waits_in_turn(job: Job) -> bool:
+    """Return whether a job's runs may wait for a repair, so that later ones must not be lost."""
+    waits = job.spec.dependencies
+    return waits is not None and (waits.wait_for_repair or waits.wait_for_previous)
 
 
 def competing_runs(state: State, run: Execution) -> list[Execution]:
@@ -34,6 +40,8 @@ def competing_runs(state: State, run: Execution) -> list[Execution]:
 def _is_other_work(state: State, run: Execution, other: Execution) -> bool:
     if state.lineage(run)[-1].is_repeat or state.lineage(other)[-1].is_repeat:
         return run.full_context.work != other.full_context.work
+    if run.trigger is Trigger.SCHEDULE and waits_in_turn(state.job_of(run)):
+        return True
     if run.trigger is Trigger.SCHEDULE:
         return _has_own_values(other)
     return other.trigger is Trigger.SCHEDULE and _has_own_values(run)
@@ -47,7 +55,8 @@ def _has_own_values(run: Execution) -> bool:
 def runs_ahead(state: State, execution: Execution) -> Iterator[ExecutionId]:
     """Yield the open runs of the same job that must end before `execution` starts.
 
-    A workflow step overtakes runs that cannot start before its own workflow has ended.
+    A workflow step overtakes runs that cannot start before its own workflow has ended. Other work
+    overtakes a run that waits for its dependencies, which may be waiting for that very work.
     """
     if execution.started_us or state.job_of(execution).spec.concurrency is Concurrency.ALLOW:
         return
@@ -57,5 +66,11 @@ def runs_ahead(state: State, execution: Execution) -> Iterator[ExecutionId]:
         other = state.executions[key]
         if key == execution.id or (workflows and starts_after(state, other, workflows)):
             is_earlier = False
+        elif other.after and state.records_work and _overtakes(state, execution):
+            is_earlier = is_earlier and not execution.is_repeat
         elif is_earlier or other.started_us or other.wants:
             yield key
+
+
+def _overtakes(state: State, run: Execution) -> bool:
+    return run.is_repeat or waits_in_turn(state.job_of(run))

@@ -19,7 +19,7 @@ from itertools import islice
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from msgspec import Struct, structs
+from msgspec import UNSET, Struct, structs
 
 from engine.core.clock import MINUTE_US
 from engine.core.ids import ExecutionId, Instant
@@ -188,7 +188,9 @@ def apply_rate_quota(state: State, run: Execution) -> Execution:
     room = capacity_for(state, state.job_of(run), state.now) if state.shares.quotas else None
     if room is None or not room.from_us:
         return run
-    return structs.replace(run, due_us=max(run.due_us, room.from_us), waited=room.shortage)
+    return structs.replace(
+        run, due_us=max(run.due_us, room.from_us), waited=room.shortage, in_queue=UNSET
+    )
 
 
 def acquire_slots(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:

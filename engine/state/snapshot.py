@@ -26,6 +26,7 @@ from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job
 from engine.state.pause_index import index_pauses
 from engine.state.referrers import index_steps
+from engine.state.released.conversion import add_typed_reasons
 from engine.state.state import State, full_name
 
 FORMAT: Final = 2
@@ -98,6 +99,8 @@ def decode_state(lines: Iterable[bytes]) -> State:
     for rows in batches:
         intern_jobs([row.job for row in rows], ids)
         _add_jobs(state, rows, moments)
+    if not state.records_work:
+        add_typed_reasons(state)
     index_pauses(state)
     state.batches.recount()
     return state

@@ -8,6 +8,7 @@ from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.runs.backfill import BackfillState
+from engine.state.health import loss_of
 from engine.state.state import State
 from engine.timing.parse import is_reboot
 
@@ -20,11 +21,12 @@ def is_spent(state: State, job: Job, at: Instant) -> bool:
     return (
         job.spec.after_last_run is AfterLastRun.DELETE
         and job.enabled
-        and (last := state.last_runs.get(job.id)) is not None
-        and not (last.loss and at - last.loss.recorded_us < REPAIR_PERIOD_US)
+        and job.id in state.last_runs
+        and not ((loss := loss_of(state, job.id)) and at - loss.recorded_us < REPAIR_PERIOD_US)
         and state.next_us.get(job.id) is None
         and not is_reboot(job.spec.schedule)
         and not state.open_by_job.get(job.id)
+        and not any(job.id in repair.queues for repair in state.work.repairs.values())
         and not any(
             backfill.job_id == job.id and backfill.state is BackfillState.RUNNING
             for backfill in state.backfills.values()

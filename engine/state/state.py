@@ -46,6 +46,7 @@ from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
 from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
+from engine.state.work_ledger import WorkLedger
 from engine.state.worker_registry import Workers
 from engine.timing.schedule import Span
 
@@ -135,8 +136,8 @@ class State:
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
         has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
-        repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
-            all work in a workflow or step that was marked or repeated, and `KEY/` for some of it.
+        records_work: whether `work` has replaced the records of earlier releases, which it does at
+            the first entry of level 6. `repairs` is one of those; see `released/`.
     """
 
     format: int = 2
@@ -206,6 +207,8 @@ class State:
     active_key: str = ""
     deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
     has_marked_jobs: bool = False
+    records_work: bool = False
+    work: WorkLedger = field(default_factory=WorkLedger)
 
     @property
     def rules(self) -> Rules:

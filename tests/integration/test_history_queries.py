@@ -14,6 +14,7 @@ from engine.history.store import History
 from engine.history.write_queue import GROUP_ROWS_MAX
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import AttemptOutcome, Status, Trigger
+from engine.model.runs.reason import Reason
 from engine.state.messages import Event
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped
 from engine.state.messages.imports import ExecutionsImported, ImportedRun
@@ -312,7 +313,19 @@ def test_the_timeline_gives_each_of_the_busiest_jobs_its_share(history: History)
 
 def test_success_rates_ignore_deliberate_skips(filled: Queries, history: History) -> None:
     times = {"first_us": NOON, "last_us": NOON, "fires": 1, "next_us": None}
-    add(history, 13, (FiresSkipped(id="exe_p", job=make_job(1), reason="paused by ann", **times),))
+    add(
+        history,
+        13,
+        (
+            FiresSkipped(
+                id="exe_p",
+                job=make_job(1),
+                reason="paused by ann",
+                reason_code=Reason.PAUSE,
+                **times,
+            ),
+        ),
+    )
     overview = filled.overview(HOUR, NOON + 20 * SECOND)
     assert (overview["counts"]["skipped"], overview["success_rate"]) == (6, 2 / 9)
     assert filled.job_stats("job_1", HOUR, NOON + 20 * SECOND)["success_rate"] == 2 / 8

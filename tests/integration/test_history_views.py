@@ -21,6 +21,7 @@ from engine.history.storage.sqlfiles import sql
 from engine.history.store import History
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.execution import Status
+from engine.model.runs.reason import Reason
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
@@ -165,6 +166,7 @@ def test_skipped_fires_are_shown_at_their_fire_times(history: History, queries: 
         fires=7,
         next_us=None,
         reason="overlap",
+        reason_code=Reason.OVERLAP,
     )
     write(history, skip)
     (mark,) = lanes(queries)[0]["marks"]
@@ -229,7 +231,14 @@ def test_a_calendar_can_be_limited_to_a_job_or_namespace(
 
 def test_skipped_fires_do_not_count_as_runs(history: History, queries: Queries) -> None:
     skip = FiresSkipped(
-        id="exe_s", job=make_job(), first_us=NOON, last_us=NOON, fires=4, next_us=None, reason=""
+        id="exe_s",
+        job=make_job(),
+        first_us=NOON,
+        last_us=NOON,
+        fires=4,
+        next_us=None,
+        reason_code=Reason.USER,
+        reason="",
     )
     write(history, skip)
     (day,) = queries.calendar(CalendarScope(year=2026))["days"]

@@ -14,6 +14,7 @@ from engine.history.export.exporter import export_progress
 from engine.history.queries.history import Queries
 from engine.history.queries.ran_ahead import TimeResetHistory
 from engine.history.store import History
+from engine.model.runs.reason import Reason
 from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.time import TimeSetBack
@@ -60,6 +61,7 @@ def _skip(first: int, last: int) -> FiresSkipped:
         fires=(last - first) // (60 * SECOND) + 1,
         next_us=last + 60 * SECOND,
         reason="missed: some fire times while no leader could decide",
+        reason_code=Reason.TOO_LATE,
     )
 
 

@@ -49,6 +49,7 @@ from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import work_of
 from engine.history.retention.policy import retention_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.logs import store as run_logs
@@ -150,6 +151,7 @@ class Door:
             find_version=self.queries.version,
             find_execution=self.queries.execution,
             found_upto=self.history.written_upto,
+            find_work=partial(work_of, self.history),
             find_contexts=partial(contexts_of, self.history),
             find_history=partial(resource_history, self.history),
             find_taken=partial(runs_of_accepted_events, self.history),

@@ -559,6 +559,8 @@ OUTPUT_FILE_TEST = (
     "test_values_beyond_the_limits_become_warnings",
 )
 OTHER_TESTS = {
+    "REPAIR_WORK": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
+    "REPAIR_HISTORY": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "OUTPUT_FILE": OUTPUT_FILE_TEST,
     "REPORTED_VALUES": OUTPUT_FILE_TEST,
     "CSV_COLUMNS": ("limits/test_without_node.py", "test_the_columns_of_a_csv_file"),

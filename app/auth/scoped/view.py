@@ -20,7 +20,7 @@ from engine.model.events.event_batch import EventBatch
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.jobs.canary import Canary
-from engine.model.jobs.health import Health, LastRun
+from engine.model.jobs.health import Health, LastRun, Loss
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
@@ -41,11 +41,12 @@ from engine.model.runs.execution import Execution
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Obstacle
 from engine.model.runs.redrive import Redrive
+from engine.model.runs.repair import Repair
+from engine.model.runs.work import WorkRecord
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.state.caps import ReachedLimit
-from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress
 from engine.state.slots import SemaphoreUsage
 from engine.state.subscriptions import DeliveryPosition
@@ -184,9 +185,22 @@ class VisibleView(View):
             if self._can_see_job(key)
         }
 
-    def dependency_outcome(self, job_id: JobId, fire_us: Instant) -> FireOutcome | None:
+    def dependency_outcome(self, job_id: JobId, fire_us: Instant) -> WorkRecord | None:
         is_visible = self._can_see_runs(job_id)
         return self._unscoped.dependency_outcome(job_id, fire_us) if is_visible else None
+
+    def repairs(self) -> list[Repair]:
+        return [*filter(self._can_see_repair, self._unscoped.repairs())]
+
+    def repair(self, identity: str) -> Repair | None:
+        repair = self._unscoped.repair(identity)
+        return repair if repair and self._can_see_repair(repair) else None
+
+    def _can_see_repair(self, repair: Repair) -> bool:
+        return all(namespace in self._visibility.runs for namespace in repair.namespaces)
+
+    def loss(self, job_id: JobId) -> Loss | None:
+        return self._unscoped.loss(job_id) if self._can_see_runs(job_id) else None
 
     def last_run(self, job_id: JobId) -> LastRun | None:
         return self._unscoped.last_run(job_id) if self._can_see_runs(job_id) else None

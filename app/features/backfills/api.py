@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated, Final, cast
 
 from fastapi import Depends, Query
@@ -20,13 +21,21 @@ from app.features.backfills.schemas import BackfillPreview, BackfillRequest, Bac
 from app.features.backfills.writes import BackfillWrites
 from app.features.executions.queries import catch_up
 from app.node.services import Services
+from app.writes.policies import add_warning
+from app.writes.run_previews import fire_time_context, previewed_inputs
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import Problem
 from engine.core.ids import backfill_id
-from engine.history.queries.fire_times import missed_ranges, was_backfilled
+from engine.guard.policy.runs import describe_hold
+from engine.history.queries.fire_times import was_backfilled
+from engine.history.queries.work import FOREVER_US, lost_runs
+from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.backfill_document import backfill_document, parse_backfill
+from engine.model.runs.outcome import Outcome
+from engine.scheduler.run_values import local_date
+from engine.timing.zones import find_zone
 
 MISSED_DAYS: Final = 7
 MISSED_MAX: Final = 500
@@ -53,7 +62,7 @@ async def start_backfill(
     """
     services = services_of(request)
     job = find_job(services, ref)
-    options = parse_backfill(await read_object(request), services.clock.now_us())
+    options = parse_backfill(await read_object(request), services.clock.now_us(), job.spec.timezone)
     actor = actor_of(request)
     existing = [
         backfill for backfill in services.view.backfills() if backfill.id == backfill_id(key)
@@ -73,8 +82,10 @@ async def start_backfill(
         backfill_id(key),
         actor,
     )
+    for warning in plan.warnings:
+        add_warning("job", (job.namespace, job.name), "from", warning)
     if dry_run:
-        return answer(_preview(services, plan))
+        return answer(await run_in_threadpool(_preview, services, job, plan))
     await services.gate.writer(BackfillWrites).start(
         plan.backfill, generation=job.generation, actor=actor, request_id=key
     )
@@ -134,13 +145,19 @@ async def list_missed(
         Query(description="Only missed fire times of this job, given by ID or namespace/name."),
     ] = "",
 ) -> Reply[Missed]:
-    """List the fire times that the scheduler missed and did not catch up on."""
+    """List the fire times that were missed and have not been repaired."""
     services = services_of(request)
     now = services.clock.now_us()
     since_us = instant(since, "since") if since else now - MISSED_DAYS * DAY_US
     job_id = find_job(services, job).id if job else None
+    await catch_up(services)
     rows = await run_in_threadpool(
-        missed_ranges, services.history, since_us, job_id, MISSED_MAX + 1
+        lost_runs,
+        services.history,
+        Outcome.MISSED,
+        (since_us, FOREVER_US),
+        MISSED_MAX + 1,
+        job_id=job_id,
     )
     page = rows[:MISSED_MAX]
     jobs = filter(None, (services.view.job(row.job_id) for row in page))
@@ -155,11 +172,11 @@ async def list_missed(
                     "job_name": row.job_name,
                     "namespace": row.namespace,
                     "is_heartbeat": row.job_id in heartbeats,
-                    "reason": row.reason,
+                    "reason": row.error,
                     "fires": row.fires,
-                    "first": rfc3339(row.first_us),
+                    "first": rfc3339(row.scheduled_us),
                     "last": rfc3339(row.last_us),
-                    "recorded_at": rfc3339(row.recorded_us),
+                    "recorded_at": rfc3339(row.completed_us),
                 }
                 for row in page
             ],
@@ -179,13 +196,22 @@ def _find(services: Services, identity: str) -> Backfill:
 def _backfill_response(services: Services, backfill: Backfill) -> BackfillShape:
     job = services.view.job(backfill.job_id)
     name = f"{job.namespace}/{job.name}" if job else ""
+    if job and backfill.next_us and (hold := services.view.held_at(job, services.clock.now_us())):
+        backfill = replace(backfill, reason=f"waits: {describe_hold(hold)}")
+    elif job and backfill.next_us and not backfill.open and services.view.is_occupied(job):
+        backfill = replace(backfill, reason="waits for another run of the job")
     return cast("BackfillShape", backfill_document(backfill, name))
 
 
-def _preview(services: Services, plan: BackfillPlan) -> BackfillPreview:
+def _preview(services: Services, job: Job, plan: BackfillPlan) -> BackfillPreview:
     return {
         **_backfill_response(services, plan.backfill),
         "first": [rfc3339(fire) for fire in plan.first],
+        "dates": [local_date(find_zone(job.spec.timezone), fire) for fire in plan.first],
+        "inputs": [
+            previewed_inputs(services.view, job, fire_time_context(services.view, job, fire))
+            for fire in plan.first
+        ],
         "usual_ms": plan.usual_ms,
         "lasts": None
         if plan.lasts_us is None

@@ -10,7 +10,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import TIME
+from app.cli.times import JOB_TIME, TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -33,9 +33,11 @@ Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the bac
 def start(
     context: typer.Context,
     ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
-    since: Annotated[str, typer.Option("--from", help="Start of the period to backfill.", **TIME)],
+    since: Annotated[
+        str, typer.Option("--from", help="Start of the period to backfill.", **JOB_TIME)
+    ],
     until: Annotated[
-        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **TIME)
+        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **JOB_TIME)
     ] = "",
     which: Annotated[str, typer.Option(help=WHICH)] = "undone",
     parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
@@ -58,7 +60,18 @@ def start(
     preview = cast("types.BackfillPreview", data)
     lasts = f"about {preview['lasts']}" if preview["lasts"] else "an unknown time"
     summary = f"{data['total']:,} fire times in {data['stretches']} ranges, taking {lasts}"
-    show(data, output, [summary, *preview["first"], *(["..."] if data["total"] > 20 else [])])
+    columns = preview["first"], preview.get("dates", ()), preview.get("inputs", ())
+    lines = [
+        "  ".join(
+            [time, f"run.date={date}", *(f"{name}={value}" for name, value in inputs.items())]
+        )
+        for time, date, inputs in zip(*columns, strict=False)
+    ]
+    show(
+        data,
+        output,
+        [summary, *(lines or preview["first"]), *(["..."] if data["total"] > 20 else [])],
+    )
 
 
 @app.command("list")
@@ -95,5 +108,5 @@ def missed(
     ] = "",
     job: Annotated[str, typer.Option(metavar=JOB, help="Only missed fire times of this job.")] = "",
 ) -> None:
-    """List the fire times that the cluster missed and did not catch up on."""
+    """List the fire times that were missed and have not been repaired."""
     listing.show(listing.client.list_missed(since=since, job=job), "missed", MISSED, as_object=True)

@@ -2,27 +2,33 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Final
 
+from app.writes.refused import needs_upstream_outputs
 from engine.core import limits
 from engine.core.clock import rfc3339
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import usual_duration_ms
-from engine.history.queries.outcomes import (
-    FireTimeOutcome,
-    fire_time_outcomes,
+from engine.history.queries.work import (
     partly_repaired,
+    read_work,
     with_effects,
 )
 from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
+from engine.model.pause_document import describe_pause
 from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
 from engine.model.runs.backfill_document import BackfillRequest, Which
 from engine.model.runs.execution import Status
-from engine.model.runs.outcome import Outcome, reason_of
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
+from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of, jobs_within
 from engine.state.view import View
 from engine.timing.parse import schedule_of
@@ -47,6 +53,7 @@ class BackfillPlan:
     first: tuple[Instant, ...]
     usual_ms: float | None
     lasts_us: int | None
+    warnings: tuple[str, ...] = ()
 
 
 def plan_backfill(
@@ -76,8 +83,10 @@ def plan_backfill(
                 )
             ]
         )
+    if job.spec.reads_upstream:
+        raise needs_upstream_outputs(job)
     schedule = view.fires(job)
-    spans = _spans(history, view, job, schedule, request)
+    spans, left_out = _spans(history, view, job, schedule, request)
     blank = Backfill(
         id=identity,
         job_id=job.id,
@@ -93,9 +102,8 @@ def plan_backfill(
     total = fires.count(request.since_us - 1, request.until_us - 1) if spans else 0
     if not total:
         reason = f"no fire time in the time range is {request.which}"
-        raise InvalidDocument(
-            [Problem("from", reason, "choose an earlier start, or set which: all")]
-        )
+        hint = "choose an earlier start, or use chronosctl repair --which incomplete"
+        raise InvalidDocument([Problem("from", left_out or reason, "" if left_out else hint)])
     first = fires.between(request.since_us - 1, request.until_us - 1, _PREVIEW_FIRES)
     usual_ms = usual_duration_ms(history, job.id)
     lasts = None if usual_ms is None else int(total * usual_ms * 1000 / blank.parallel)
@@ -104,23 +112,31 @@ def plan_backfill(
         first=tuple(first),
         usual_ms=usual_ms,
         lasts_us=lasts,
+        warnings=tuple(filter(None, (left_out, *_warnings(view, job)))),
     )
 
 
-def _is_selected(decided: FireTimeOutcome, which: Which) -> bool:
+def _warnings(view: View, job: Job) -> Iterator[str]:
+    if job.spec.dependencies:
+        yield "a backfill does not wait for dependencies; chronosctl repair keeps their order"
+    if pause := view.pause_at(job, view.now_us):
+        yield f"nothing runs until the job is resumed: {describe_pause(pause)}"
+
+
+def _is_selected(decided: WorkRecord, which: Which) -> bool:
     """Return whether a backfill covers fire times. A run that a user stopped stays stopped."""
     if decided.outcome is Outcome.FAILED:
         return which is not Which.SKIPPED
-    if which is Which.UNDONE and reason_of(decided.reason) is Reason.OTHER_REGION:
+    if which is Which.UNDONE and decided.reason_code is Reason.OTHER_REGION:
         return False
     return which is not Which.FAILED and decided.status == Status.SKIPPED
 
 
 def _check_finished_steps(
-    history: Readable, view: View, workflow: Job, outcomes: list[FireTimeOutcome]
+    history: Readable, view: View, workflow: Job, outcomes: list[WorkRecord]
 ) -> None:
     """Refuse to start failed workflow runs again if that repeats steps that must not be."""
-    failed = [decided.first_us for decided in outcomes if decided.outcome is Outcome.FAILED]
+    failed = [decided.fire_us for decided in outcomes if decided.outcome is Outcome.FAILED]
     steps = [
         step
         for step in graph_of(workflow).nodes
@@ -141,22 +157,44 @@ def _parallel(job: Job, requested: int) -> int:
 
 def _spans(
     history: Readable, view: View, job: Job, schedule: Schedule, request: BackfillRequest
-) -> tuple[Span, ...]:
-    if request.which is Which.ALL:
-        return ((request.since_us, request.until_us),)
-    outcomes = fire_time_outcomes(
-        history, [job.id], request.since_us, request.until_us, omits_usual=True
-    )
-    if job.spec.is_workflow and request.which is Which.UNDONE:
-        _check_finished_steps(history, view, job, outcomes[job.id])
-    incomplete = [
-        (decided.first_us, decided.last_us + 1)
-        for decided in outcomes[job.id]
-        if _is_selected(decided, request.which)
+) -> tuple[tuple[Span, ...], str]:
+    """Return the time ranges to run, and a warning about work that the schedule no longer has."""
+    period = request.since_us, request.until_us
+    works = [work for work in read_work(history, {job.id: period}) if work.cause.has_fire_time]
+    selected = [work for work in works if _is_selected(work, request.which)]
+    former = [
+        work.fire_us for work in selected if schedule.next_after(work.fire_us - 1) != work.fire_us
     ]
-    apart = clip_spans(merge_spans(incomplete), request.since_us, request.until_us)
+    warning = ""
+    if former:
+        warning = (
+            f"{counted(len(former), 'fire time')} of an earlier schedule, "
+            f"from {rfc3339(former[0])}, cannot be backfilled; use chronosctl repair"
+        )
+    if request.which is Which.ALL:
+        return (period,), warning
+    if job.spec.is_workflow and request.which is Which.UNDONE:
+        _check_finished_steps(history, view, job, works)
+    single = [work.fire_us for work in works if not work.is_range]
+    undone = [span for work in selected for span in _own_spans(work, single)]
+    for before, work in pairwise(selected):  # the fire times of one skip stay one range
+        if before.run == work.run and schedule.next_after(before.last_us) == work.fire_us:
+            undone.append((before.last_us, work.fire_us))
+    apart = clip_spans(merge_spans(undone), *period)
     spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
     if len(spans) > limits.BACKFILL_RANGES.maximum:
         reason = f"more than {limits.BACKFILL_RANGES.amount} are {request.which}"
         raise InvalidDocument([Problem("from", reason, "choose a later start, or set which: all")])
-    return spans
+    return spans, warning
+
+
+def _own_spans(work: WorkRecord, single: list[Instant]) -> list[Span]:
+    """Return the times of a record. Those of a range leave out the `single` fire times in it."""
+    within = (
+        single[bisect_left(single, work.fire_us) : bisect_right(single, work.last_us)]
+        if work.is_range
+        else []
+    )
+    return [
+        *zip([work.fire_us, *(at + 1 for at in within)], [*within, work.last_us + 1], strict=True)
+    ]

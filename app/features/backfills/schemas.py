@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal, NotRequired
+from typing import Any, Literal, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -14,7 +14,8 @@ class BackfillRequest(ApiModel):
     """A request to run a job for past fire times, computed from its current schedule."""
 
     from_: str = Field(
-        alias="from", description="Start of the period to backfill (RFC 3339, inclusive)."
+        alias="from",
+        description="Start of the period (RFC 3339), or a date in the job's time zone.",
     )
     until: str | None = Field(
         None, description="End of the period (RFC 3339, exclusive). Defaults to now."
@@ -61,6 +62,10 @@ class BackfillPreview(Backfill):
     """A preview of a backfill, with its first fire times and estimated duration."""
 
     first: list[str]
+    dates: NotRequired[list[str]]
+    """The `run.date` of each of those fire times."""
+    inputs: NotRequired[list[dict[str, Any]]]
+    """The inputs of each of those fire times."""
     usual_ms: float | None
     lasts: str | None
     """Estimated duration of the backfill. Null if it is unknown."""

@@ -212,7 +212,7 @@ def _dead_letter_document(letter: DeadLetterEntry) -> DeadLetter:
         "job_name": job.name,
         "namespace": job.namespace,
         "target": letter.target,
-        "status": run.status,
+        "status": "unknown" if run.status == "unknown" else "failed",
         "error": run.error,
         "cause_line": run.cause_line,
         "status_code": run.status_code,

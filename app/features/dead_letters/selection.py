@@ -9,25 +9,25 @@ from typing import Final, NamedTuple
 
 from msgspec import json
 
-from app.features.dead_letters.queries import DeadLetter, dead_letters, without_superseded_steps
+from app.features.dead_letters.queries import without_superseded_steps
 from app.writes.refused import values_not_stored
 from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.dispatch.target_names import job_target_name, normalize_target_name
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import FOREVER_US, LostRun, last_done, lost_runs
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext
-from engine.model.runs.execution import Status
 from engine.model.runs.inputs import takes_values
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
 from engine.model.workflows.workflow import is_step
 from engine.state.view import View
 
 DAYS: Final = 7
-FOREVER_US: Final = 1 << 60
 CONTEXT_BYTES_MAX: Final = 4 << 20
 """The total size of the inputs and events of one redrive, which must fit in a log entry."""
 
@@ -38,7 +38,7 @@ class DeadLetterEntry(NamedTuple):
     `is_recovered` is set if a later run of the job succeeded.
     """
 
-    run: DeadLetter
+    run: LostRun
     job: Job
     is_recovered: bool
 
@@ -63,10 +63,10 @@ def find_dead_letters(
     Runs that are being resent or are queued for it are excluded, as are runs of deleted jobs.
     The selection names its job by ID.
     """
-    runs = dead_letters(
+    runs = lost_runs(
         history,
-        chosen.since_us or 0,
-        FOREVER_US if chosen.until_us is None else chosen.until_us,
+        Outcome.FAILED,
+        (chosen.since_us or 0, FOREVER_US if chosen.until_us is None else chosen.until_us),
         limits.REDRIVE_RUNS.maximum + 1,
         job_id=chosen.job or None,
         namespace=chosen.namespace or None,
@@ -74,6 +74,11 @@ def find_dead_letters(
     )
     busy, target = _being_resent(view), normalize_target_name(chosen.target)
     letters = []
+    done_us = (
+        last_done(history, {run.job_id for run in runs}, min(run.scheduled_us for run in runs))
+        if runs
+        else {}
+    )
     for run in without_superseded_steps(history, runs[: limits.REDRIVE_RUNS.maximum]):
         job = view.job(run.job_id)
         # a workflow is restarted instead
@@ -81,12 +86,7 @@ def find_dead_letters(
             continue
         if run.id in busy or run.work in busy:
             continue
-        last = view.last_run(job.id)
-        is_recovered = (
-            last is not None
-            and last.status is Status.SUCCESS
-            and last.scheduled_us > run.scheduled_us
-        )
+        is_recovered = done_us.get(job.id, 0) > run.scheduled_us
         letter = DeadLetterEntry(run, job, is_recovered)
         if target and letter.target != target:
             continue
@@ -98,6 +98,7 @@ def find_dead_letters(
 def _being_resent(view: View) -> set[str]:
     """Return the IDs and the work of the failed runs that are being repeated."""
     busy = {run for redrive in view.redrives() for run, _ in redrive.runs}
+    busy.update(work for repair in view.repairs() for work in filter(repair.will_run, repair.items))
     for execution in view.open_executions():
         busy |= {execution.replay_of, execution.full_context.work}
     return busy

@@ -90,35 +90,37 @@ async def _replay(
     request: Request, original: ExecutionDetail, key: str, *, dry_run: bool
 ) -> Reply[Replayed]:
     services = services_of(request)
-    change = await _read_change(request)
+    change, run_anyway = await _read_options(request)
     if dry_run:
         return answer(await _preview(request, original, change))
     identity = original["id"]
     replay = await services.gate.executions.replay(
-        identity, actor=actor_of(request), request_id=key, change=change
+        identity, actor=actor_of(request), request_id=key, change=change, run_anyway=run_anyway
     )
     data: Replayed = {
         "replay_execution_id": replay.id,
         "original_execution_id": identity,
         "message": f"execution {identity} runs again as {replay.id}"
-        + (" with a change" if replay.change else ""),
+        + (" with a change" if change and replay.change else ""),
     }
     return answer(data)
 
 
-async def _read_change(request: Request) -> Any:
-    """Return the `change` field of the request body, or None if there is none."""
+async def _read_options(request: Request) -> tuple[Any, bool]:
+    """Return the fields `change` and `run_anyway` of the optional request body."""
     if not await body_of(request):
-        return None
+        return None, True
     body = await read_object(request)
     problems = [
         Problem(name[:60], "is not a known field", 'send {"change": {"body": "..."}}')
         for name in body
-        if name != "change"
+        if name not in ("change", "run_anyway")
     ]
+    if not isinstance(run_anyway := body.get("run_anyway", True), bool):
+        problems.append(Problem("run_anyway", "is not a boolean", "true or false"))
     if problems:
         raise InvalidDocument(problems)
-    return body.get("change")
+    return body.get("change"), run_anyway
 
 
 async def _preview(request: Request, original: ExecutionDetail, requested_change: Any) -> Replayed:

@@ -138,7 +138,7 @@ def _add_awaited_fire(
     if outcome is not None and outcome.status is not Status.PENDING:
         ran, succeeded = outcome.status is not Status.SKIPPED, outcome.status is Status.SUCCESS
         progress.settled.append(SettledFire(fire_us, ran, succeeded))
-    elif outcome is not None and (run := view.execution(outcome.runs[-1])) and not run.after:
+    elif outcome is not None and (run := view.execution(outcome.run)) and not run.after:
         progress.open_runs[fire_us] = start_of(run, now_us)
     elif outcome is None and view.held_at(job, fire_us) is not None:
         progress.settled.append(SettledFire(fire_us, ran=False, succeeded=False))

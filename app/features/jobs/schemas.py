@@ -40,6 +40,12 @@ class Dependencies(ResponseModel):
     """Whether all or any of the jobs must succeed, or only finish."""
     timeout: NotRequired[Annotated[str, Field(default="24h")]]
     """A run is skipped after waiting this long for its dependencies."""
+    wait_for_repair: NotRequired[bool]
+    """Whether a run waits for a repair, instead of being skipped, if the condition fails."""
+    every_fire_time: NotRequired[bool]
+    """Whether all upstream fire times since the job's previous one count, not only the latest."""
+    wait_for_previous: NotRequired[bool]
+    """Whether a run waits until the job's own previous fire time has succeeded."""
 
 
 class RegionConfig(ResponseModel):

@@ -29,7 +29,7 @@ from engine.history.queries.recent_failures import PastFailure
 from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.outcome import Outcome, outcome_of, reason_of
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step
 from engine.state.messages import Committed
@@ -38,7 +38,6 @@ from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
-from engine.state.outcomes import outcome_of_skip
 from engine.state.view import View
 
 if TYPE_CHECKING:
@@ -158,10 +157,7 @@ class AlertCollector:
                 self._examine(event, failure.recorded_us, through)
 
     def _examine(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant, index: int) -> None:
-        if isinstance(event, FiresSkipped):
-            outcome = outcome_of_skip(event)
-        else:
-            outcome = outcome_of(event.status, event.reason)
+        outcome = event.outcome
         if not outcome.is_loss:
             return
         with contained("job", event.job.id):
@@ -211,7 +207,7 @@ class AlertCollector:
     def _is_tolerated(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> bool:
         """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""
         is_event = isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.EVENT
-        is_debounced = is_event and reason_of(event.reason) is Reason.REPLACED
+        is_debounced = is_event and event.reason_code is Reason.REPLACED
         if self._view.rules().records_losses and not is_debounced:
             return False
         from app.features.notifications.miss_streaks import MissStreaks  # rarely used

@@ -14,13 +14,14 @@ from app.features.notifications.excerpts import HISTORY_WAIT_S
 from app.features.notifications.rules import Rule, deadlines
 from engine.core.containment import contained
 from engine.core.ids import Instant
-from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes, latest_successes
+from engine.history.queries.work import last_done, read_work
 from engine.history.readable import Readable
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.jobs.job_references import job_started_by
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.work import WorkRecord
 from engine.state.view import View
 
 FREQUENT_US: Final = 3_600_000_000
@@ -38,8 +39,11 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
     if not history.wait_for(view.applied_index, HISTORY_WAIT_S):
         yield from open_alerts(view, now, AlertKind.NOT_DONE, f":{rule.key}:")
         return
-    outcomes = fire_time_outcomes(history, due, since + 1, until + 1, omits_usual=True)
-    successes = latest_successes(history, due, since)
+    outcomes: dict[str, list[WorkRecord]] = {key: [] for key in due}
+    for work in read_work(history, dict.fromkeys(due, (since + 1, until + 1))):
+        if work.cause.has_fire_time:
+            outcomes[work.job_id].append(work)
+    successes = last_done(history, due, since)
     for key, (job, fire_us) in due.items():
         if cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]):
             topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
@@ -64,7 +68,7 @@ def _doubtful_jobs(
         is_manual = not job.spec.has_schedule
         start_us = max(since, job.created_at)
         latest = view.last_run(job.id)
-        last = latest.real if latest and not latest.loss else None
+        last = latest.real if latest and not view.loss(job.id) else None
         success_us = last.scheduled_us if last and last.status is Status.SUCCESS else 0
         if success_us > since and last is not latest:
             continue  # only a chaos experiment has affected it since
@@ -99,7 +103,7 @@ def _unfinished(view: View, job: Job, since: Instant, until: Instant) -> dict[In
 
 
 def _why_not_done(
-    success_us: Instant, unfinished: Mapping[Instant, str], outcomes: Sequence[FireTimeOutcome]
+    success_us: Instant, unfinished: Mapping[Instant, str], outcomes: Sequence[WorkRecord]
 ) -> str:
     """Return why a job is not done, or "" if it succeeded and nothing later is lost or open."""
     later = [decided for decided in outcomes if decided.last_us > success_us]

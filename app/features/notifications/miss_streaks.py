@@ -12,7 +12,6 @@ from app.features.notifications.run_alerts import (
 )
 from engine.core.ids import Instant, JobId
 from engine.model.runs.execution import Trigger
-from engine.model.runs.outcome import reason_of
 from engine.model.runs.reason import Reason
 from engine.state.admission import RARE_US
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
@@ -45,7 +44,7 @@ class MissStreaks:
 
     def add(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> bool:
         """Count a missed run, and return whether it raises an alert."""
-        if (reason := reason_of(event.reason)) not in _COUNTED:
+        if (reason := event.reason_code) not in _COUNTED:
             return reason is Reason.TOO_LATE
         if isinstance(event, FiresSkipped):
             fire_us, patience_us = event.last_us, 0

@@ -14,6 +14,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
@@ -37,6 +38,7 @@ def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSki
             next_us=view.next_us(job.id),
             experiment=failure.experiment,
             reason=failure.reason,
+            reason_code=Reason(failure.reason_code),
         )
     run = Execution(
         id=failure.execution_id,
@@ -65,6 +67,7 @@ def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSki
         job=job,
         status=Status(failure.status),
         reason=failure.reason,
+        reason_code=Reason(failure.reason_code) if failure.reason_code else None,
         completed_us=ended_us,
         result=result if failure.error else None,
     )

@@ -210,7 +210,8 @@ def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bo
     if not recorded and incident.kind is not AlertKind.FAILED:
         return True
     # Failures from below level 5 are not part of the loss.
-    current = max(last.failures, last.loss.count if last.loss else 0) if last else 0
+    loss = view.loss(workflow_id(job.id))
+    current = max(last.failures, loss.count if loss else 0) if last else 0
     return max(recorded, current) >= threshold
 
 

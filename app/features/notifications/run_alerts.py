@@ -21,7 +21,7 @@ from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.cause import Cause
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Trigger
-from engine.model.runs.outcome import Outcome, outcome_of, reason_of
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step
 from engine.state.event_documents import approximate_duration
@@ -35,7 +35,7 @@ _TARGET_DOWN_CODES: Final = frozenset({0, 502, 503, 504})
 
 def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> Alert:
     """Build the alert for a loss. It reads the state, so call it when the event is applied."""
-    job, last = event.job, view.last_run(event.job.id)
+    job, loss = event.job, view.loss(event.job.id)
     if isinstance(event, FiresSkipped):
         alert = _skip_alert(event, seen_us)._replace(work=fire_time_key(job.id, event.last_us))
     else:
@@ -48,8 +48,8 @@ def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instan
             workflows=workflows_of(view, job, run),
             work=(parent or run).full_context.work,
         )
-    if last and last.loss and alert.kind is not AlertKind.EXPERIMENT:
-        return alert._replace(losses=last.loss.count)
+    if loss and alert.kind is not AlertKind.EXPERIMENT:
+        return alert._replace(losses=loss.count)
     return alert
 
 
@@ -57,7 +57,7 @@ def _skip_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
     job, fire_us, cause = event.job, event.last_us, f"skipped: {event.reason}"
     if event.experiment:
         alert = experiment_alert(event.experiment, job, fire_us, seen_us, cause)
-    elif reason_of(event.reason) is Reason.TOO_LATE:
+    elif event.reason_code is Reason.TOO_LATE:
         alert = _late_alert(event, seen_us)
     else:
         alert = _missed_run_alert(job, fire_us, seen_us, cause)
@@ -70,7 +70,7 @@ def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
     cause = with_cause(error, found.line)
     if run.failed_by:
         return experiment_alert(run.failed_by, job, run.scheduled_us, seen_us, cause)
-    is_missed = outcome_of(event.status, event.reason) is Outcome.MISSED
+    is_missed = event.outcome is Outcome.MISSED
     # The job already belongs to the incident of an open circuit.
     if is_missed and not is_behind_open_circuit(view, run):
         return _missed_run_alert(job, run.scheduled_us, seen_us, f"{event.status}: {event.reason}")

@@ -133,7 +133,7 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     if _is_workflow_open(view, failure):
         return False
     if failure.losses:
-        return not (latest and latest.loss)
+        return view.loss(workflow_id(job_id)) is None
     return _has_succeeded_since(view, job_id, failure, last)
 
 

@@ -46,7 +46,7 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
     attention = services.queries.attention(window_us, until_us, failures_of)
     since_us = until_us - window_us
     failing = [
-        (last.loss.fire_us if last.loss else last.scheduled_us, job, last)
+        (loss.fire_us if (loss := view.loss(job.id)) else last.scheduled_us, job, last)
         for job in view.failing_jobs(now)
         if (last := view.last_run(job.id))
     ]
@@ -63,7 +63,7 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
                 "status": "failing",
                 "health": view.health(job, now).value,
                 "reason": "",
-                "count": last.streak,
+                "count": view.streak(job.id),
                 "last_at": rfc3339(scheduled_us),
             }
         )
@@ -124,8 +124,7 @@ def _first_failures(
         jobs = set()
         for job_id, has_succeeded, first_us, count in rows:
             first[job_id] = first_us
-            last = services.view.last_run(job_id)
-            if not has_succeeded and last and count < last.streak:
+            if not has_succeeded and count < services.view.streak(job_id):
                 jobs.add(job_id)
     return first
 

@@ -1373,6 +1373,11 @@ class AsyncExecutions(AsyncAsking):
         )
         return result
 
+    async def read_work(self, execution_id: str) -> types.Work:
+        """Show the present outcome of a run's work, which a later repeat may have decided."""
+        result: types.Work = await self._asks("GET", f"/api/v1/executions/{execution_id}/work")
+        return result
+
     async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
         """Compare two runs side by side and list their differences, most important first."""
         result: types.ExecutionsCompared = await self._asks(
@@ -2980,6 +2985,45 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         return result
 
 
+class AsyncRepairs(AsyncAsking):
+    """The methods of `client.repairs`."""
+
+    async def start(
+        self,
+        document: types.RepairRequest,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.RepairDetail:
+        """Repair work in the order of its dependencies, or mark it as done.
+
+        With `dry_run`, or if there is nothing to repair, the response only has the plan.
+        """
+        result: types.RepairDetail = await self._asks(
+            "POST", "/api/v1/repairs", {"dry_run": dry_run}, document=document, key=idempotency_key
+        )
+        return result
+
+    async def list(self) -> types.RepairList:
+        """List the running and recent repairs, newest first."""
+        result: types.RepairList = await self._asks("GET", "/api/v1/repairs")
+        return result
+
+    async def read(self, identity: str) -> types.RepairDetail:
+        """Show the progress of a repair."""
+        result: types.RepairDetail = await self._asks("GET", f"/api/v1/repairs/{identity}")
+        return result
+
+    async def cancel(
+        self, identity: str, *, idempotency_key: str | None = None
+    ) -> types.RepairDetail:
+        """Cancel a repair. No more runs are started, and runs in progress continue."""
+        result: types.RepairDetail = await self._asks(
+            "DELETE", f"/api/v1/repairs/{identity}", key=idempotency_key
+        )
+        return result
+
+
 class AsyncReports(AsyncAsking):
     """The methods of `client.reports`."""
 
@@ -3949,6 +3993,7 @@ class AsyncCalls(AsyncAsking):
         )
         self.redrives = AsyncRedrives(asks)
         self.regions = AsyncRegions(asks, "regions")
+        self.repairs = AsyncRepairs(asks)
         self.report_definitions = AsyncKind[
             "types.ReportRequest", "types.ReportRequestPatch", "types.Report"
         ](asks, "report_definitions")
@@ -4180,7 +4225,7 @@ class AsyncCalls(AsyncAsking):
     async def list_missed(
         self, *, since: str | None = None, job: str | None = None
     ) -> types.Missed:
-        """List the fire times that the scheduler missed and did not catch up on.
+        """List the fire times that were missed and have not been repaired.
 
         Args:
             since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.
@@ -4338,6 +4383,42 @@ class AsyncCalls(AsyncAsking):
                 "q": q,
                 "status": status,
                 "lanes": lanes,
+            },
+        )
+        return result
+
+    async def list_work(
+        self,
+        *,
+        job: Sequence[str] | None = None,
+        tag: Sequence[str] | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        outstanding: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkList:
+        """List fire times, manual starts and events with their outcomes, newest first.
+
+        Args:
+            job: Only these jobs, by ID or name.
+            tag: Also the jobs with these tags.
+            since: A duration before now, a time, or a date in each job's zone.
+            until: The exclusive end. Default: now.
+            outstanding: Only work that has failed or was missed, until it is repaired.
+            limit: Maximum number of rows to return.
+        """
+        result: types.WorkList = await self._asks(
+            "GET",
+            "/api/v1/work",
+            {
+                "job": job,
+                "tag": tag,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+                "outstanding": outstanding,
+                "limit": limit,
             },
         )
         return result

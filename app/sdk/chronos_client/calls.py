@@ -1349,6 +1349,11 @@ class Executions(Asking):
         )
         return result
 
+    def read_work(self, execution_id: str) -> types.Work:
+        """Show the present outcome of a run's work, which a later repeat may have decided."""
+        result: types.Work = self._asks("GET", f"/api/v1/executions/{execution_id}/work")
+        return result
+
     def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
         """Compare two runs side by side and list their differences, most important first."""
         result: types.ExecutionsCompared = self._asks(
@@ -2944,6 +2949,43 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
         return result
 
 
+class Repairs(Asking):
+    """The methods of `client.repairs`."""
+
+    def start(
+        self,
+        document: types.RepairRequest,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.RepairDetail:
+        """Repair work in the order of its dependencies, or mark it as done.
+
+        With `dry_run`, or if there is nothing to repair, the response only has the plan.
+        """
+        result: types.RepairDetail = self._asks(
+            "POST", "/api/v1/repairs", {"dry_run": dry_run}, document=document, key=idempotency_key
+        )
+        return result
+
+    def list(self) -> types.RepairList:
+        """List the running and recent repairs, newest first."""
+        result: types.RepairList = self._asks("GET", "/api/v1/repairs")
+        return result
+
+    def read(self, identity: str) -> types.RepairDetail:
+        """Show the progress of a repair."""
+        result: types.RepairDetail = self._asks("GET", f"/api/v1/repairs/{identity}")
+        return result
+
+    def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.RepairDetail:
+        """Cancel a repair. No more runs are started, and runs in progress continue."""
+        result: types.RepairDetail = self._asks(
+            "DELETE", f"/api/v1/repairs/{identity}", key=idempotency_key
+        )
+        return result
+
+
 class Reports(Asking):
     """The methods of `client.reports`."""
 
@@ -3901,6 +3943,7 @@ class Calls(Asking):
         )
         self.redrives = Redrives(asks)
         self.regions = Regions(asks, "regions")
+        self.repairs = Repairs(asks)
         self.report_definitions = Kind[
             "types.ReportRequest", "types.ReportRequestPatch", "types.Report"
         ](asks, "report_definitions")
@@ -4130,7 +4173,7 @@ class Calls(Asking):
         return result
 
     def list_missed(self, *, since: str | None = None, job: str | None = None) -> types.Missed:
-        """List the fire times that the scheduler missed and did not catch up on.
+        """List the fire times that were missed and have not been repaired.
 
         Args:
             since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.
@@ -4282,6 +4325,42 @@ class Calls(Asking):
                 "q": q,
                 "status": status,
                 "lanes": lanes,
+            },
+        )
+        return result
+
+    def list_work(
+        self,
+        *,
+        job: Sequence[str] | None = None,
+        tag: Sequence[str] | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        outstanding: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkList:
+        """List fire times, manual starts and events with their outcomes, newest first.
+
+        Args:
+            job: Only these jobs, by ID or name.
+            tag: Also the jobs with these tags.
+            since: A duration before now, a time, or a date in each job's zone.
+            until: The exclusive end. Default: now.
+            outstanding: Only work that has failed or was missed, until it is repaired.
+            limit: Maximum number of rows to return.
+        """
+        result: types.WorkList = self._asks(
+            "GET",
+            "/api/v1/work",
+            {
+                "job": job,
+                "tag": tag,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+                "outstanding": outstanding,
+                "limit": limit,
             },
         )
         return result

@@ -467,6 +467,8 @@ BackfillPreview = TypedDict(
         "started_at": "str | None",
         "ended_at": "str | None",
         "first": "list[str]",
+        "dates": "NotRequired[list[str]]",
+        "inputs": "NotRequired[list[dict[str, Any]]]",
         "usual_ms": "float | None",
         "lasts": "str | None",
     },
@@ -2651,6 +2653,12 @@ class Dependencies(TypedDict):
     """Whether all or any of the jobs must succeed, or only finish."""
     timeout: NotRequired[str]
     """A run is skipped after waiting this long for its dependencies."""
+    wait_for_repair: NotRequired[bool]
+    """Whether a run waits for a repair, instead of being skipped, if the condition fails."""
+    every_fire_time: NotRequired[bool]
+    """Whether all upstream fire times since the job's previous one count, not only the latest."""
+    wait_for_previous: NotRequired[bool]
+    """Whether a run waits until the job's own previous fire time has succeeded."""
 
 
 class DependenciesPatch(TypedDict):
@@ -2661,6 +2669,9 @@ class DependenciesPatch(TypedDict):
         Literal["all_success", "all_complete", "any_success", "any_complete"] | None
     ]
     timeout: NotRequired[str | None]
+    wait_for_repair: NotRequired[bool | None]
+    every_fire_time: NotRequired[bool | None]
+    wait_for_previous: NotRequired[bool | None]
 
 
 class Depot(TypedDict):
@@ -5217,6 +5228,23 @@ class LatestFailure(TypedDict):
     ended_at: str
 
 
+class LeftOutWork(TypedDict):
+    """Selected work that a repair does not include."""
+
+    work: str
+    job_id: str
+    job: str
+    """The job as namespace/name; empty if it was deleted."""
+    scheduled_time: str
+    date: str
+    """The date of `scheduled_time` in the job's time zone, which expressions read as
+    `run.date`.
+    """
+    timezone: str
+    code: Literal["open", "blocked", "needs_force", "cannot_run"]
+    reason: str
+
+
 class ListedJob(TypedDict):
     """A job as shown in a list.
 
@@ -7673,6 +7701,104 @@ class Repair(TypedDict):
     """The job version to roll back to."""
 
 
+class RepairDetail(TypedDict):
+    """A repair with its items, in order."""
+
+    id: str
+    """Empty for a preview, and if there was nothing to repair."""
+    state: Literal["planned", "running", "succeeded", "failed", "cancelled"]
+    total: int
+    counts: dict[str, int]
+    """The number of items in each state."""
+    jobs: list[str]
+    note: str
+    by: str
+    started_at: str | None
+    ended_at: str | None
+    items: list[RepairItem]
+    left_out: list[LeftOutWork]
+    """Like `plan`, it is only filled in the response to a start or a preview."""
+    plan: str
+    """Identifies the planned work. Send it with the request that confirms a preview."""
+
+
+class RepairItem(TypedDict):
+    """One piece of work in a repair."""
+
+    work: str
+    job_id: str
+    job: str
+    """The job as namespace/name; empty if it was deleted."""
+    scheduled_time: str
+    date: str
+    """The date of `scheduled_time` in the job's time zone, which expressions read as
+    `run.date`.
+    """
+    timezone: str
+    action: Literal["run", "rerun", "resume", "run_again", "mark_done"]
+    state: Literal["waiting", "running", "succeeded", "failed", "blocked", "cancelled"]
+    execution_id: str
+    reason: str
+    inputs: dict[str, Any]
+    """For the first 200 items of a preview, the inputs that the run will get."""
+
+
+class RepairList(TypedDict):
+    """Repairs, newest first."""
+
+    repairs: list[RepairSummary]
+    total: int
+
+
+class RepairRequest(TypedDict):
+    """The work to repair: that of some jobs in a period, or a selection."""
+
+    jobs: NotRequired[list[str]]
+    """Jobs, by ID or name."""
+    tags: NotRequired[list[str]]
+    """Also the jobs with all of these tags."""
+    namespace: NotRequired[str]
+    """Limits the tags. Alone, it selects all of its jobs."""
+    since: NotRequired[str]
+    """A duration before now, a time, or a date in each job's time zone."""
+    until: NotRequired[str]
+    """The exclusive end, in the same forms. Default: now."""
+    selection: NotRequired[list[WorkSelection]]
+    """Used instead of jobs and a period."""
+    which: NotRequired[Literal["outstanding", "incomplete", "all"]]
+    """`outstanding` is failed and missed work. `incomplete` adds the fire times that were
+    skipped or never scheduled, and `all` also runs successful ones again.
+    """
+    downstream: NotRequired[bool]
+    """Includes the work that depends on this work."""
+    mark_done: NotRequired[bool]
+    """Records the work as done instead of running it."""
+    force: NotRequired[bool]
+    """Includes work that may already have had its effect."""
+    parallel: NotRequired[int]
+    """The most jobs that run at once."""
+    note: NotRequired[str]
+    """Needed with `mark_done`."""
+    plan: NotRequired[str]
+    """From a preview. The request is refused if it would now do other work."""
+
+
+class RepairSummary(TypedDict):
+    """A repair, which does work in the order of its dependencies."""
+
+    id: str
+    """Empty for a preview, and if there was nothing to repair."""
+    state: Literal["planned", "running", "succeeded", "failed", "cancelled"]
+    total: int
+    counts: dict[str, int]
+    """The number of items in each state."""
+    jobs: list[str]
+    note: str
+    by: str
+    started_at: str | None
+    ended_at: str | None
+
+
 class Repairs(TypedDict):
     """Suggested fixes for a failing job, most helpful first.
 
@@ -7765,6 +7891,8 @@ class ReplayRequest(TypedDict):
     """The optional body of a replay request. Without it, the job runs unchanged."""
 
     change: NotRequired[ChangeDocument | None]
+    run_anyway: NotRequired[bool]
+    """If false, work that is done or being done is refused with 409."""
 
 
 class ReplayStep(TypedDict):
@@ -11093,6 +11221,50 @@ class WhyFact(TypedDict):
     """A summary in plain English."""
     words: str
     """Former name of `summary`."""
+
+
+class Work(TypedDict):
+    """A fire time, manual start or event, with its outcome after all repeats."""
+
+    work: str
+    job_id: str
+    job: str
+    """The job as namespace/name; empty if it was deleted."""
+    scheduled_time: str
+    date: str
+    """The date of `scheduled_time` in the job's time zone, which expressions read as
+    `run.date`.
+    """
+    timezone: str
+    kind: Literal["fire_time", "request", "step"]
+    fire_time: str
+    """The original time, which differs from `scheduled_time` if a calendar or trial moved it."""
+    fires: int
+    """1, or the fire times that remain of a long range that ends at `last_fire_time`."""
+    last_fire_time: str | None
+    outcome: Literal["open", "succeeded", "failed", "missed", "skipped"]
+    execution_id: str
+    """The run that decided the outcome, or that is open."""
+    is_repeated: bool
+    reason: str
+    completed_at: str | None
+
+
+class WorkList(TypedDict):
+    """Pieces of work, newest first."""
+
+    work: list[Work]
+    more: bool
+
+
+class WorkSelection(TypedDict):
+    """A job's work on one day, or at one time."""
+
+    job: str
+    at: str
+    """A date in the job's time zone, or the work's `scheduled_time`."""
+    through: NotRequired[str]
+    """The last date or time, if the selection is longer."""
 
 
 class WorkToSchedule(TypedDict):

@@ -74,6 +74,8 @@ REPORT_RANGE: Final = _request(366 * DAY_US, MICROSECONDS, "the time range of a 
 BACKFILL_FIRES: Final = _request(1_000_000, "fire times", "one backfill")
 BACKFILL_RANGES: Final = _request(1_000, "separate time ranges", "one backfill")
 REDRIVE_RUNS: Final = _request(10_000, "runs", "one redrive")
+REPAIR_WORK: Final = _request(10_000, "pieces of work", "one repair")
+REPAIR_HISTORY: Final = _request(200_000, "pieces of work", "the history that one repair examines")
 PAUSE_DURATION: Final = _request(5 * 366 * DAY_US, MICROSECONDS, "a pause with an end")
 TARGET_OVERRIDE: Final = _request(30 * DAY_US, MICROSECONDS, "opening or closing a circuit by hand")
 NOTE: Final = _request(500, BYTES, "the note of a pause, backfill, redrive, canary or circuit")
@@ -233,6 +235,9 @@ BACKFILLS: Final = _namespace(
 )
 REDRIVES: Final = _namespace(
     20, "running redrives", "a namespace", hint="wait for one, or cancel one"
+)
+REPAIRS: Final = _namespace(
+    20, "running repairs", "a namespace", hint="wait for one, or cancel one"
 )
 TEMPLATES: Final = _namespace(200, "templates", "a namespace", hint="withdraw one")
 WORKERS: Final = _namespace(10_000, "workers", "a namespace", hint="delete those that are gone")

@@ -18,6 +18,7 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.pause_document import describe_pause
+from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import owner_name, workflow_id
 
 CACHED_JOBS_MAX: Final = 1 << 21
@@ -28,6 +29,7 @@ class Denial(Pause):
     """Fire times that a policy or a suspension denies. The scheduler treats them as paused."""
 
     reason: str
+    code: Reason = Reason.POLICY
 
 
 def describe_hold(hold: Pause) -> str:
@@ -207,4 +209,5 @@ def _denial(job: Job, policy: str, reason: str, start: Instant, end: Instant | N
         note="",
         by="",
         reason=reason,
+        code=Reason.POLICY if policy else Reason.SUSPENDED,
     )

@@ -33,6 +33,7 @@ class FireTimeDecision:
     started_us: Instant | None
     completed_us: Instant
     cause_line: str = ""
+    reason_code: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,38 +48,11 @@ class JobChange:
     config: dict[str, Any]
 
 
-@dataclass(frozen=True, slots=True)
-class MissedRange:
-    """A range of fire times that were missed because no node scheduled them in time.
-
-    Times are microseconds UTC.
-    """
-
-    id: ExecutionId
-    job_id: JobId
-    job_name: str
-    namespace: str
-    reason: str
-    fires: int
-    first_us: Instant
-    last_us: Instant
-    recorded_us: Instant
-
-
-def missed_ranges(
-    history: Readable, since_us: Instant, job_id: JobId | None, most: int
-) -> list[MissedRange]:
-    """Return the missed ranges recorded since `since_us`, for one or all jobs, newest first."""
-    parameters = {"since": since_us, "job_id": job_id, "most": most}
-    with history.cursor() as db:
-        return [MissedRange(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
-
-
 def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> list[FireTimeDecision]:
     """Return the recorded outcomes (run or skipped) of a job's fire time, newest first."""
     names = (
         *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
-        *("scheduled_us", "until_us", "started_us", "completed_us", "cause_line"),
+        *("scheduled_us", "until_us", "started_us", "completed_us", "cause_line", "reason_code"),
     )
     with history.cursor() as db:
         rows = db.execute(sql("fire_time"), {"job_id": job_id, "at": at_us}).fetchall()

@@ -30,8 +30,9 @@ from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
-from engine.model.runs.outcome import FAILED_OUTPUT_SQL, outcome_of, reason_of
+from engine.model.runs.outcome import FAILED_OUTPUT_SQL
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import BUILT_IN_METRICS
 
 if TYPE_CHECKING:
@@ -45,11 +46,12 @@ TIMELINE_BARS: Final = 200
 SERIES_MAX: Final = 200
 CLOCK_SKEW_MAX_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
 FOREVER_US: Final = 1 << 60
-_COLUMNS: Final = (
+_COLUMNS: Final = expand(
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
     "epoch_us(scheduled_time), epoch_us(scheduled_until), epoch_us(started_at), "
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
-    "replay_of, url, method, fires, cause, cause_line, cpu_ms, peak_memory_bytes, warnings"
+    "replay_of, url, method, fires, cause, cause_line, cpu_ms, peak_memory_bytes, warnings, "
+    "{outcome}, {reason}"
 )
 _WORST_FIRST: Final = ("failing", "unknown", "late")
 _FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")
@@ -508,8 +510,8 @@ def _document(
         "completed_at": rfc3339(completed),
         "status": row[7],
         "reason": row[8],
-        "reason_code": reason_of(row[8]).value if row[7] in ("skipped", "cancelled") else "",
-        "outcome": outcome_of(row[7], row[8]).value,
+        "reason_code": row[30] and Reason(row[30]).public_code,
+        "outcome": row[29],
         "attempts": row[15],
         "status_code": row[16],
         "response": row[17],

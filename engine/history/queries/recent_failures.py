@@ -25,6 +25,7 @@ class PastFailure(NamedTuple):
     name: str = ""
     tags: str = "{}"
     cause_line: str = ""
+    reason_code: str = ""
 
 
 def recent_failures(

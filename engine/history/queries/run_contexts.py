@@ -29,6 +29,7 @@ class _Origin(NamedTuple):
     has_change: bool
     is_workflow: bool
     parent: ExecutionId
+    original_us: Instant
     step: str
 
 
@@ -79,6 +80,7 @@ def _rebuilt(origin: _Origin, earlier: Mapping[ExecutionId, RunContext]) -> RunC
         origin.job_id,
         origin.id,
         start.get("scheduled_us", origin.scheduled_us),
+        original_us=origin.original_us,
         inputs=literal_defaults | start.get("inputs", {}),
         events=tuple(origin.events),
         is_partial=(origin.has_change and not has_events)

@@ -3,7 +3,7 @@
 SELECT
     trigger, id, status, reason, error, job_version, attempts, fires, node_id,
     epoch_us(scheduled_time) AS scheduled_us, epoch_us(scheduled_until) AS until_us,
-    epoch_us(started_at) AS started_us, epoch_us(completed_at) AS completed_us, coalesce(cause_line, '')
+    epoch_us(started_at) AS started_us, epoch_us(completed_at) AS completed_us, coalesce(cause_line, ''), {reason}
 FROM executions
 WHERE job_id = $job_id AND trigger IN ('schedule', 'backfill')
     AND scheduled_time <= make_timestamp($at)

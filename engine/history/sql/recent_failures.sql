@@ -1,4 +1,4 @@
--- Each job's latest unsuccessful run of each outcome and trigger, after the instant $since and the log entry
+-- Each job's latest failed or missed run of each outcome and trigger, after the instant $since and the log entry
 -- $after, up to the entry $through. Imported runs are left out. Injected failures are listed separately, with
 -- their experiment.
 SELECT
@@ -14,12 +14,13 @@ SELECT
     coalesce(experiment, ''),
     namespace || '/' || job_name,
     coalesce(tags, '{}'),
-    coalesce(cause_line, '')
+    coalesce(cause_line, ''),
+    {reason}
 FROM executions LEFT JOIN (
     SELECT execution_id AS id, experiment FROM injections WHERE attempt IS NULL AND effect = 'failure'
 ) USING (id)
 WHERE recorded_at >= make_timestamp($since) AND raft_index > $after AND raft_index <= $through
-    AND job_version > 0 AND status <> 'success'
+    AND job_version > 0 AND {outcome} IN ('failed', 'missed')
 QUALIFY row_number() OVER (
     PARTITION BY job_id, {outcome}, trigger, experiment IS NULL ORDER BY raft_index DESC, raft_pos DESC
 ) = 1

@@ -10,6 +10,7 @@ SELECT
     run.id IN (SELECT execution_id FROM replay_changes),
     starts_with(run.url, 'workflow:'),
     coalesce(part.run_id, ''),
+    coalesce(nullif((run.fire_times ->> '$[0][1]')::BIGINT, epoch_us(run.scheduled_time)), 0),
     concat(part.step, '//' || part.item) -- the key of a fan-out's entry is not known
 FROM executions AS run
 LEFT JOIN workflow_records AS record ON record.run_id = run.id AND record.step = ''

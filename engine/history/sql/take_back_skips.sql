@@ -4,10 +4,13 @@
 UPDATE executions SET
     id = id || '~' || $index,
     reason = 'taken back, since the clock was wrong: ' || reason,
+    run_outcome = if(run_outcome IS NULL, NULL, 'skipped'),
+    reason_code = if(reason_code IS NULL, NULL, 'user'),
+    fire_times = NULL,
     fires = 0,
     scheduled_until = NULL
 WHERE status = 'skipped' AND trigger = 'schedule' AND fires > 0 AND raft_index < $index
     AND coalesce(scheduled_until, scheduled_time) > make_timestamp($at)
-    AND (scheduled_time > make_timestamp($at) OR NOT starts_with(reason, 'superseded:'))
+    AND (scheduled_time > make_timestamp($at) OR {reason} <> 'superseded')
     AND NOT starts_with(node_id, 'import:')
 RETURNING raft_index

@@ -1,22 +1,55 @@
--- Continues a recursive WITH clause that has selected `chosen` from executions. `linked` adds the work that
--- each run did. A replay from before run contexts did the work of the run that it replays, unless it
--- was a rerun of a workflow. Any other run without a context did the work of its later repeats.
-resumes AS (SELECT run_id FROM workflow_records WHERE step = '' AND json_exists(data, '$.scheduled_us')),
-recorded AS MATERIALIZED (
+-- One row for each piece of work in `chosen`, a selection from executions: that of the last run that decided it.
+-- A long range of skipped fire times is one row, whose `fires` leaves out those that were repeated.
+WITH ends AS NOT MATERIALIZED (
     SELECT
-        chosen.raft_index, chosen.raft_pos, id, chosen.job_id, chosen.namespace, trigger, status, reason, error, cause_line,
-        status_code, attempts, scheduled_time, scheduled_until, completed_at,
-        if(starts_with(url, 'workflow:') AND id NOT IN (FROM resumes), '', replay_of) AS replay_of,
-        coalesce(work, (SELECT any_value(work) FROM run_contexts WHERE first_run = chosen.id)) AS work
-    FROM chosen LEFT JOIN run_contexts ON execution_id = id
+        raft_index, raft_pos, id, job_id, job_name, namespace, trigger, status, reason, error, cause_line, method,
+        status_code, attempts, node_id, started_at, completed_at, scheduled_time, scheduled_until, fire_times,
+        coalesce(fires, 1) AS fires, work_key, decides_work, {outcome} AS outcome, {reason} AS reason_code
+    FROM chosen WHERE NOT contains(job_id, '.') AND fires IS DISTINCT FROM 0
 ),
-linked AS (
-    SELECT * REPLACE (
-        coalesce(work, if(trigger IN ('schedule', 'backfill'), job_id || '@' || epoch_us(scheduled_time), id))
-        AS work
-    )
-    FROM recorded WHERE work IS NOT NULL OR replay_of NOT IN (SELECT id FROM recorded)
+repeats AS MATERIALIZED (
+    SELECT
+        ends.*, coalesce(work_key, released_key) AS work,
+        CASE WHEN contains(work, '/') OR trigger = 'workflow' THEN 'step'
+            WHEN contains(work, '@') THEN 'fire_time' ELSE 'request' END AS kind,
+        if(kind = 'fire_time', make_timestamp(try_cast(split_part(work, '@', 2) AS BIGINT)), scheduled_time) AS due_at,
+        coalesce(make_timestamp((fire_times ->> '$[0][1]')::BIGINT), due_at) AS fire_time,
+        max(completed_at) FILTER (trigger <> 'replay') OVER same_work AS lost_at
+    FROM ends LEFT JOIN {released_repeats} USING (raft_index, raft_pos)
+    WHERE trigger IN ('replay', 'backfill', 'workflow') AND coalesce(decides_work, released_decides)
+    WINDOW same_work AS (PARTITION BY job_id, work)
+    QUALIFY row_number() OVER (same_work ORDER BY raft_index DESC, raft_pos DESC) = 1
+),
+-- After a calendar edit, a backfill may have done the work of an original time at another time.
+repeated_fires AS MATERIALIZED (
+    FROM repeats WHERE kind = 'fire_time'
+    QUALIFY row_number() OVER (PARTITION BY job_id, fire_time ORDER BY raft_index DESC, raft_pos DESC) = 1
+),
+fires AS (
+    SELECT *, scheduled_time AS due_at, scheduled_time AS fire_time
+    FROM ends WHERE trigger = 'schedule' AND fire_times IS NULL AND fires = 1
     UNION ALL
-    SELECT recorded.* REPLACE (linked.work AS work)
-    FROM recorded JOIN linked ON recorded.replay_of = linked.id WHERE recorded.work IS NULL
+    SELECT * EXCLUDE (times) REPLACE (1 AS fires), make_timestamp(times[1]), make_timestamp(times[2])
+    FROM (SELECT *, unnest(fire_times::JSON::BIGINT[][]) AS times FROM ends WHERE trigger = 'schedule' AND fire_times IS NOT NULL)
+),
+ranges AS (
+    SELECT * REPLACE (fires - (
+        SELECT count(*) FROM repeated_fires AS repeated
+        WHERE repeated.job_id = ends.job_id AND repeated.due_at BETWEEN ends.scheduled_time AND ends.scheduled_until
+    )::INTEGER AS fires)
+    FROM ends WHERE trigger = 'schedule' AND fire_times IS NULL AND fires > 1
 )
+SELECT *, job_id || '@' || epoch_us(due_at) AS work, 'fire_time' AS kind
+FROM fires ANTI JOIN repeated_fires AS same_time USING (job_id, due_at) ANTI JOIN repeated_fires USING (job_id, fire_time)
+UNION ALL BY NAME
+SELECT
+    *, concat(job_id, '@', epoch_us(scheduled_time), '..', epoch_us(scheduled_until)) AS work, 'fire_time' AS kind,
+    scheduled_time AS due_at, scheduled_time AS fire_time, scheduled_until AS last_fire_time
+FROM ranges WHERE fires > 0
+UNION ALL BY NAME
+SELECT *, id AS work, 'request' AS kind, scheduled_time AS due_at, scheduled_time AS fire_time
+FROM ends WHERE trigger IN ('manual', 'event') AND id NOT IN (SELECT work FROM repeats)
+UNION ALL BY NAME
+FROM repeated_fires
+UNION ALL BY NAME
+FROM repeats WHERE kind <> 'fire_time'

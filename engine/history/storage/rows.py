@@ -41,6 +41,7 @@ from engine.history.storage.run_rows import (
     settled_step_row,
     skipped_row,
     step_row,
+    without_work_columns,
 )
 from engine.history.storage.schema import STORED
 from engine.model.runs.execution import Effect, Injection
@@ -160,7 +161,7 @@ def project(committed: Committed, rows: Rows) -> int:
     """Append the history rows of one log entry to `rows`, and return how many were added."""
     head = (committed.index, committed.at)
     count = 0
-    events = committed.events
+    events, first_run = committed.events, len(rows["executions"])
     for index, event in enumerate(events):
         if type(event) is AttemptEnded:
             follows = events[index + 1] if index + 1 < len(events) else None
@@ -191,6 +192,8 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += _project_label(head, count, event, rows)
         elif type(event) in _RARE:
             count += _project_rare(head, count, event, committed.actor, rows)
+    if not committed.records_work:
+        rows["executions"][first_run:] = map(without_work_columns, rows["executions"][first_run:])
     if is_audited(committed):
         rows["audit"].append(audit_row(head, count, committed))
         count += 1

@@ -18,7 +18,8 @@ from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.cause import Cause, cause_in_response, cause_of
 from engine.model.runs.change import change_document, job_with_change
-from engine.model.runs.execution import AttemptResult, Execution, Status
+from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.state.messages import Event
 from engine.state.messages.executions import (
@@ -30,7 +31,8 @@ from engine.state.messages.executions import (
 from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.workflows import StepSettled
 
-_RUNNING: Final = Status.RUNNING
+_RUNNING, _SUCCESS, _SCHEDULE = Status.RUNNING, Status.SUCCESS, Trigger.SCHEDULE
+_PLAIN_SUCCESS: Final = (Outcome.SUCCEEDED.value, "", None, True, None)
 _HAS_CAUSE: Final = (Status.FAILED, Status.UNKNOWN)
 _NO_REPORT_COLUMNS: Final = (None,) * 5
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
@@ -79,7 +81,32 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
         tags,
         1,
         *(_NO_REPORT_COLUMNS if is_plain else _report_columns(event, method)),
+        *(
+            _PLAIN_SUCCESS
+            if event.status is _SUCCESS
+            and execution.context is msgspec.UNSET
+            and execution.trigger is _SCHEDULE
+            else _work_columns(event)
+        ),
     )
+
+
+def _work_columns(event: ExecutionEnded) -> Row:
+    """Return a run's outcome and reason, its work, whether it decides that, and its move."""
+    run, context = event.execution, event.execution.full_context
+    has_code = event.reason_code and event.status in (Status.SKIPPED, Status.CANCELLED)
+    return (
+        event.outcome,
+        event.reason_code if has_code else "",
+        context.work if run.is_repeat or run.part else None,
+        event.decides_work,
+        to_json([(run.scheduled_us, context.original_us)]) if context.original_us else None,
+    )
+
+
+def without_work_columns(row: Row) -> Row:
+    """Return a row of `executions` as a node has it that ran an earlier release at the time."""
+    return (*row[: -len(_PLAIN_SUCCESS)], *(None for _ in _PLAIN_SUCCESS))
 
 
 def _report_columns(event: ExecutionEnded, method: str) -> Row:
@@ -210,6 +237,11 @@ def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -
         *_target_columns(job.spec),
         event.fires,
         *_NO_REPORT_COLUMNS,
+        event.outcome,
+        event.reason_code,
+        None,
+        True,
+        to_json(event.fire_times) if event.fire_times else None,
     )
 
 
@@ -256,6 +288,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 1,
                 *cause,
                 *_usage_columns(report),
+                *(None for _ in _PLAIN_SUCCESS),  # a file has its reasons only as text
             )
         )
     return rows

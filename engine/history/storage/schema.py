@@ -134,6 +134,27 @@ EXECUTIONS: Final = Table(
             "peak_memory_bytes", "BIGINT", "Peak memory of the last attempt; null if not measured"
         ),
         Column("warnings", "JSON", "Warnings of the last attempt, as a list; null if it has none"),
+        Column(
+            "run_outcome",
+            "VARCHAR",
+            "Outcome of the run; null up to release 0.1.3, so prefer runs.outcome",
+        ),
+        Column(
+            "reason_code",
+            "VARCHAR",
+            "Why it was skipped or cancelled, as a code; null up to release 0.1.3",
+        ),
+        Column("work_key", "VARCHAR", "Key of the work of a repeat or a step; otherwise null"),
+        Column(
+            "decides_work",
+            "BOOLEAN",
+            "Whether its outcome became that of its work; see the view work",
+        ),
+        Column(
+            "fire_times",
+            "JSON",
+            "Pairs of fire time and original time in microseconds, if moved or a short range",
+        ),
     ),
 )
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import cache
 from importlib.resources import files
 
-from engine.model.runs.outcome import OUTCOME_SQL, REASON_SQL
+from engine.model.runs.released_reasons import OUTCOME_SQL, REASON_SQL
 
 
 @cache
@@ -26,7 +26,7 @@ def expand(text: str) -> str:
 
     `{runs}` is the view from which figures about runs are computed, and `{all_runs}` also has the
     inline steps of workflows. `{outcome}` is the outcome of a row of `executions`, `{reason}` the
-    `Reason` why it was skipped, and `{work}` includes `work.sql`. `{analyzed_runs}` are the runs
+    `Reason` why it was skipped, and `{work}` the rows of `work.sql`. `{analyzed_runs}` are the runs
     that the statistical models examine.
     """
     text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
@@ -35,8 +35,11 @@ def expand(text: str) -> str:
     if "{all_runs}" in text:
         text = text.replace("{all_runs}", f"({sql('all_runs')})")
     if "{work}" in text:
-        text = text.replace("{work}", sql("work"))
-    return text.replace("{outcome}", OUTCOME_SQL).replace("{reason}", REASON_SQL)
+        text = text.replace("{work}", f"({sql('work')})")
+    if "{released_repeats}" in text:
+        text = text.replace("{released_repeats}", f"({sql('released_repeats')})")
+    text = text.replace("{outcome}", f"coalesce(run_outcome, {OUTCOME_SQL})")
+    return text.replace("{reason}", f"coalesce(reason_code, {REASON_SQL})")
 
 
 def migrations() -> list[tuple[int, str]]:

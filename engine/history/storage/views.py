@@ -12,9 +12,11 @@ from engine.history.storage.schema import (
     FINDINGS,
     JOB_VERSIONS,
     JOBS,
+    RUN_CONTEXTS,
     STEPS,
     STORED,
     TIMESTAMPTZ,
+    WORKFLOW_RECORDS,
     Column,
     Table,
 )
@@ -104,6 +106,26 @@ NAMED_RUNS: Final = Table(
     "The rows and columns of runs, in which a renamed job has its present name throughout",
     RUNS.columns,
 )
+WORK: Final = Table(
+    "work",
+    "One row per finished fire time, manual start or event, with its outcome after all repeats",
+    (
+        Column("work", "VARCHAR", "Key that all runs of the work share"),
+        *_JOB,
+        Column("kind", "VARCHAR", "fire_time, or request for a manual start or an event"),
+        Column("fire_time", TIMESTAMPTZ, "Original fire time, or the time of the request"),
+        Column(
+            "scheduled_time", TIMESTAMPTZ, "The same time, after a calendar or a trial moved it"
+        ),
+        Column("outcome", "VARCHAR", "succeeded, failed, missed, or skipped by a user's decision"),
+        Column("fires", "INTEGER", "1, or the fire times that remain of a long skipped range"),
+        Column("last_fire_time", TIMESTAMPTZ, "End of such a range; otherwise null"),
+        Column("execution_id", "VARCHAR", "ID of the run or skip that decided the outcome"),
+        Column("is_repeated", "BOOLEAN", "Whether that run was a repeat, such as a repair"),
+        Column("reason_code", "VARCHAR", "Why it was skipped or cancelled, as a code"),
+        *_columns_of(EXECUTIONS, "reason", "cause_line", "completed_at"),
+    ),
+)
 ANOMALIES: Final = Table(
     "anomalies",
     "One row per anomaly, in its current state",
@@ -134,6 +156,7 @@ VIEWS: Final = {
     for view in (
         *_run_views(expand("{runs}")),
         _view(STEP_RUNS, expand("{all_runs} WHERE contains(job_id, '.')"), EXECUTIONS),
+        _view(WORK, f"({sql('published_work')})", EXECUTIONS, RUN_CONTEXTS, WORKFLOW_RECORDS),
         _view(ANOMALIES, f"({sql('anomalies')})", FINDINGS),
         View(STEPS, (ATTEMPTS,), sql(STEPS.name)),
     )

@@ -17,6 +17,7 @@ TIMEOUT_US: Final = 24 * 3600 * SECOND_US
 FIELD: Final = "dependencies"
 DEPENDENCY_ALIASES: Final = ("depends_on", "dependsOn")
 """Aliases of the `dependencies` field that other systems use."""
+OPTIONS: Final = ("wait_for_repair", "every_fire_time", "wait_for_previous")
 _HINT: Final = "names of jobs, such as [extract, billing/close]"
 
 
@@ -36,11 +37,26 @@ class Dependencies(Value, frozen=True, kw_only=True):
     """The jobs, as `namespace/name`, that a job waits for until `condition` holds.
 
     It waits for at most `timeout_us` microseconds.
+
+    Attributes:
+        wait_for_repair: whether a run waits, instead of being skipped, if the condition fails.
+        every_fire_time: whether all upstream work since the job's previous fire time counts.
+        wait_for_previous: whether the job's own previous fire time must have succeeded.
+        reads_outputs: whether the job has an expression over `run.upstream`.
     """
 
     depends_on: tuple[str, ...]
     condition: Condition = Condition.ALL_SUCCESS
     timeout_us: int = TIMEOUT_US
+    wait_for_repair: bool = False
+    every_fire_time: bool = False
+    wait_for_previous: bool = False
+    reads_outputs: bool = False
+
+    @property
+    def options(self) -> list[str]:
+        """The names of the options that are turned on."""
+        return [name for name in OPTIONS if getattr(self, name)]
 
 
 def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | None:
@@ -67,7 +83,7 @@ def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | 
         )
     if f"{namespace}/{name}" in dependencies.depends_on:
         job.add_problem(field, f"{name} would wait for itself", "name other jobs")
-    return dependencies if dependencies.depends_on else None
+    return dependencies if dependencies.depends_on or dependencies.options else None
 
 
 def _read(reader: Reader, namespace: str) -> Dependencies:
@@ -80,7 +96,11 @@ def _read(reader: Reader, namespace: str) -> Dependencies:
         timeout_us=reader.duration(
             "timeout", TIMEOUT_US, low=SECOND_US, high=limits.DEPENDENCY_TIMEOUT.maximum
         ),
+        **{name: reader.flag(name, False) for name in OPTIONS},
     )
+    needs_upstream = dependencies.wait_for_repair or dependencies.every_fire_time
+    if needs_upstream and not dependencies.depends_on:
+        reader.add_problem(key, "is missing", _HINT)
     reader.close()
     return dependencies
 
@@ -95,6 +115,7 @@ def dependencies_document(
         "depends_on": [name.removeprefix(f"{namespace}/") for name in dependencies.depends_on],
         "condition": str(dependencies.condition),
         "timeout": format_duration(dependencies.timeout_us),
+        **dict.fromkeys(dependencies.options, True),
     }
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Literal
 
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, Struct, UnsetType, field
 
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
@@ -39,7 +39,7 @@ class Health(StrEnum):
 
 
 class LostWork(Value, frozen=True, kw_only=True):
-    """A lost run, or `fires` lost fire times from `first_us` to `last_us`."""
+    """A lost run, or a range of lost fire times, as release 0.1.3 stored it."""
 
     outcome: Outcome
     first_us: Instant
@@ -49,13 +49,12 @@ class LostWork(Value, frozen=True, kw_only=True):
 
 
 class Loss(Value, frozen=True, kw_only=True):
-    """A job's latest failed or missed fire time, until it is repaired or a later one succeeds.
+    """A summary of a job's failed and missed work, until it is repaired or later work succeeds.
 
     Attributes:
         count: the number of consecutive fire times and other runs that were lost.
         while_disabled: the job was disabled, but has no schedule or was started automatically.
         recorded_us: when the latest loss happened.
-        unrepaired: the fire times and events among the losses that no repeat has made up for.
     """
 
     outcome: Outcome
@@ -64,6 +63,11 @@ class Loss(Value, frozen=True, kw_only=True):
     count: int = 1
     while_disabled: bool = False
     recorded_us: Instant = 0
+
+
+class ReleasedLoss(Loss, frozen=True, kw_only=True):
+    """The losses of a job as release 0.1.3 stored them; see `engine/state/released`."""
+
     unrepaired: tuple[LostWork, ...] = ()
 
 
@@ -73,19 +77,14 @@ class LastRun(Struct, frozen=True, gc=False):
     Attributes:
         failures: the number of consecutive failures, not counting injected ones.
         before_experiment: set if a chaos experiment caused this result; see `real`.
-        loss: recorded from log format level 5 on.
+        released_loss: set only at log format level 5.
     """
 
     scheduled_us: Instant
     status: Status
     failures: int = 0
     before_experiment: LastRun | UnsetType | None = UNSET
-    loss: Loss | UnsetType = UNSET
-
-    @property
-    def streak(self) -> int:
-        """The number of consecutive failures or, if there are none, of missed fire times."""
-        return self.failures or (self.loss.count if self.loss else 0)
+    released_loss: ReleasedLoss | UnsetType = field(default=UNSET, name="loss")
 
     @property
     def real(self) -> LastRun | None:
@@ -93,9 +92,10 @@ class LastRun(Struct, frozen=True, gc=False):
         return self if self.before_experiment is UNSET else self.before_experiment
 
 
-def health_of(job: Job, last: LastRun | None, *, is_paused: bool, awaits_approval: bool) -> Health:
+def health_of(
+    job: Job, last: LastRun | None, loss: Loss | None, *, is_paused: bool, awaits_approval: bool
+) -> Health:
     """Return a job's health. A pause does not hide a failure, which still has to be repaired."""
-    loss = last.loss if last else UNSET
     if last is not None and (
         job.enabled or (loss.while_disabled if loss else not job.spec.has_schedule)
     ):

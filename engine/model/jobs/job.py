@@ -350,6 +350,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.dependencies.depends_on if self.dependencies else ()
 
     @property
+    def reads_upstream(self) -> bool:
+        """Whether the job reads the outputs of the jobs that it depends on."""
+        return self.dependencies is not None and self.dependencies.reads_outputs
+
+    @property
     def protocol(self) -> str:
         """The name of the protocol used to dispatch the job's attempts."""
         if self.target:

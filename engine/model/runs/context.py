@@ -33,12 +33,20 @@ class Trigger(StrEnum):
         return self in (Trigger.SCHEDULE, Trigger.BACKFILL)
 
 
+class Deviation(StrEnum):
+    """How a manual run differs from its job's latest fire time."""
+
+    DATE = "date"
+    INPUTS = "inputs"
+
+
 class RunContext(Value, frozen=True, kw_only=True):
     """The values that a run shares with its repeats, and the requester of this repeat.
 
     Attributes:
         cause: what started the first run.
         fire_us: the fire time that the run stands for, or when its first run was requested.
+        original_us: the fire time before a calendar or a trial moved it; 0 if none did.
         previous_us: the job's fire time before that one; 0 if it has none or does not use it.
         timezone: the time zone of the fire time's date. A step has that of its workflow.
         work: identifies the work. Runs with the same key have one outcome.
@@ -47,15 +55,18 @@ class RunContext(Value, frozen=True, kw_only=True):
         events: the events that started the first run, each as JSON.
         sent_by: the authenticated senders of those events. The first is the initiator.
         scope: for a job that a step runs, the workflow's values that the job's expressions use.
+        upstream: the outputs of the work that the run depends on, by `namespace/name`.
         sealed: the encrypted events and scope, once the run is prepared. `events` then has only
             their IDs, because the readers of a run may not be allowed to see its values' sources.
         first_run: the run that this one repeats, directly or through other repeats.
         requested_by: the user or API key that asked for this repeat.
         is_partial: set if the first run had values that were not recorded.
+        deviation: set for a manual run that does other work than the job's latest fire time.
     """
 
     cause: Trigger = Trigger.MANUAL
     fire_us: Instant = 0
+    original_us: Instant = 0
     previous_us: Instant = 0
     timezone: str = ""
     work: str = ""
@@ -64,10 +75,12 @@ class RunContext(Value, frozen=True, kw_only=True):
     events: tuple[str, ...] = ()
     sent_by: tuple[str, ...] = ()
     scope: dict[str, Any] = field(default_factory=dict)
+    upstream: dict[str, dict[str, str]] = field(default_factory=dict)
     sealed: str = ""
     first_run: ExecutionId = ""
     requested_by: str = ""
     is_partial: bool = False
+    deviation: Deviation | None = None
 
     def for_repeat(self, run: ExecutionId, requested_by: str) -> RunContext:
         """Return the context of a run that repeats `run`, which had this context."""

@@ -21,10 +21,6 @@ from engine.model.runs.report import AttemptReport
 
 EXTERNAL_EPOCH: Final = 1 << 62
 """The epoch of attempts that run outside the nodes, which survive a change of leader."""
-EARLIER_RUN: Final = "an earlier run of the job"
-"""The wait reason of a run in its job's queue."""
-_STORED_AS_TEXT: Final = {"": Reason.START_TIME, EARLIER_RUN: Reason.OVERLAP}
-"""The waits that a snapshot records only in `waited`."""
 _TIMED_WAITS: Final = frozenset(
     {Reason.START_TIME, Reason.RETRY, Reason.RATE_QUOTA, Reason.OVERLAP}
 )
@@ -224,6 +220,14 @@ class Execution(Record, frozen=True, kw_only=True):
     """Set while the run waits for a pause, a policy, a review or its preparation."""
     report: AttemptReport | UnsetType = UNSET
     """The metrics and warnings in the pings of an external run so far."""
+    in_queue: bool | UnsetType = UNSET
+    """Set from when the run queues behind others of its job until it is admitted again."""
+    stop_code: Reason | UnsetType = UNSET
+    """Why the run is being cancelled, unless that is `Reason.USER`."""
+    repeats_success: bool | UnsetType = UNSET
+    """Set if another run has already done this run's work."""
+    repair: str | UnsetType = UNSET
+    """The ID of the repair that created the run."""
 
     @property
     def full_context(self) -> RunContext:
@@ -260,7 +264,9 @@ class Execution(Record, frozen=True, kw_only=True):
             return Reason.CAPACITY
         if self.started_us:
             return Reason.RETRY
-        return _STORED_AS_TEXT.get(self.waited, Reason.RATE_QUOTA)
+        if self.in_queue:
+            return Reason.OVERLAP
+        return Reason.RATE_QUOTA if self.waited else Reason.START_TIME
 
     @property
     def injection(self) -> Injection | None:
@@ -358,6 +364,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
             `captures_output`.
         injected: set only by the dispatcher's fault injection, never from a response.
         is_definite: marks a failed success condition, which is not in doubt whatever its status.
+        is_unconfirmed: the server did not confirm that the attempt's work was stopped.
         whole: set only until the response has been checked, so it never enters the Raft log.
         report: the log, metrics, outputs and warnings, if the attempt has any.
     """
@@ -378,6 +385,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     output: str | UnsetType = UNSET
     injected: Injection | UnsetType = UNSET
     is_definite: bool | UnsetType = UNSET
+    is_unconfirmed: bool | UnsetType = UNSET
     whole: WholeResponse | UnsetType = UNSET
     report: AttemptReport | UnsetType = UNSET
 

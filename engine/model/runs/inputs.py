@@ -48,7 +48,7 @@ _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
 """The options that contain code, each mapped to the option in which to pass values instead."""
 _RUN_FACT: Final = re.compile(
-    r"\$\{\{\s*run\.(id|work_id|date|scheduled_time|previous_(?:date|time))\s*\}\}"
+    r"\$\{\{\s*run\.(id|work_id|date|scheduled_time|(?:previous|original)_(?:date|time))\s*\}\}"
 )
 """The expressions whose values are safe in code: no user chooses them, and none needs escaping."""
 _RUN_VARIABLES: Final = frozenset({"run", "inputs", "event", "events"})
@@ -67,14 +67,25 @@ def takes_values(spec: JobSpec) -> bool:
 
 def variables_read(spec: JobSpec) -> set[str]:
     """Return the variables that a job's request, steps or input defaults refer to."""
-    defaults = texts_in([declared.default for declared in spec.inputs])
+    return {name for expression in _expressions(spec) for name in variable_names(expression)}
+
+
+def run_values_read(spec: JobSpec, *, in_defaults: bool = True) -> set[tuple[Any, ...]]:
+    """Return the paths below `run` that a job's expressions refer to, such as `("date",)`."""
+    expressions = _expressions(spec, in_defaults=in_defaults)
+    paths = (path for text in expressions if "run" in text for path in referenced_paths(text))
+    return {tuple(path[1:]) for path in paths if path[0] == "run" and path[1:]}
+
+
+def _expressions(spec: JobSpec, *, in_defaults: bool = True) -> list[str]:
+    defaults = texts_in([declared.default for declared in spec.inputs if in_defaults])
     expressions = [found for _, text in defaults for found in expressions_in(text)]
     for field, text in _texts(spec):
         if spec.is_workflow and field.endswith((".each", ".expression")):
             expressions.append(text)
         elif MARK in text:
             expressions += expressions_in(text)
-    return {name for expression in expressions for name in variable_names(expression)}
+    return expressions
 
 
 def field_that_reads_steps(spec: JobSpec) -> str:
@@ -88,7 +99,10 @@ def field_that_reads_steps(spec: JobSpec) -> str:
 def evaluates_expressions(spec: JobSpec, stored: JobSpec | None) -> bool:
     """Return `has_expressions` for a new version. An unchanged request keeps its meaning."""
     if spec.is_workflow:  # its steps always evaluate theirs, but older nodes lack these values
-        uses_dates = any(re.search(r"\brun\.(date|previous_)", text) for _, text in _texts(spec))
+        uses_dates = any(
+            re.search(r"\brun\.(date|previous_|original_|upstream)", text)
+            for _, text in _texts(spec)
+        )
         return uses_dates or any(step.has_expressions for step in spec.parts)
     if stored and stored.has_same_request(spec) and not spec.inputs:
         return stored.has_expressions

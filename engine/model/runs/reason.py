@@ -32,6 +32,13 @@ class Reason(StrEnum):
     NOT_MONITORED = "not_monitored"
     SUSPENDED = "suspended"
     USER = "user"
+    CANCELLED = "cancelled"
+    SUPERSEDED = "superseded"
+
+    @property
+    def public_code(self) -> str:
+        """The `reason_code` in the API, where a cancellation and an edit are both `user`."""
+        return (Reason.USER if self in (Reason.CANCELLED, Reason.SUPERSEDED) else self).value
 
 
 class Obstacle(NamedTuple):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from msgspec import field
+
 from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.jobs.job import Document
@@ -43,6 +45,8 @@ class BeginBackfill(Command, frozen=True, kw_only=True):
     epoch: int
     id: str
     fires: tuple[tuple[Instant, Instant | None], ...]
+    moved: dict[Instant, Instant] = field(default_factory=dict)
+    """The original times of those fire times that a calendar or a trial has moved."""
 
 
 class CancelBackfill(Command, frozen=True, kw_only=True):

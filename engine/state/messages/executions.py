@@ -12,12 +12,14 @@ from engine.core.value import Value
 from engine.guard.delegation import input_needs
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.credentials.references import change_has_escapes
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import AfterLastRun, Document, Job
 from engine.model.runs.cause import Cause, cause_of
 from engine.model.runs.change import job_with_change
-from engine.model.runs.context import RunContext
+from engine.model.runs.context import Deviation, RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
-from engine.model.runs.reason import Obstacle
+from engine.model.runs.outcome import Outcome, outcome_of
+from engine.model.runs.reason import Obstacle, Reason
+from engine.model.runs.released_reasons import released_reason
 from engine.model.runs.sealed import is_sealed
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import (
@@ -49,6 +51,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         planned_at: the `repair_position` of the checkpoint's plan. Unless it is forced, the
             resume is refused if any of its work has been repeated since. It needs `repeats`.
         version: the version to run if the job has a canary; 0 means the stable version.
+        deviation: how a manual run differs from the job's latest fire time.
+        was_done: whether the proposer's history has a success of the repeated work.
+        only_if_undone: refuses a repeat of work that is done or being done.
     """
 
     ABOUT = "job_id"
@@ -67,6 +72,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     force: bool = False
     repeats: RunContext | None = None
     planned_at: tuple[Instant, int] | None = None
+    deviation: Deviation | None = None
+    was_done: bool = False
+    only_if_undone: bool = False
 
     def required_level(self) -> tuple[int, str]:
         if self.checkpoint and self.checkpoint.marks:
@@ -122,6 +130,7 @@ class CancelExecution(Command, frozen=True, kw_only=True):
 
     id: ExecutionId
     reason: str = USER_CANCELLATION
+    reason_code: Reason = Reason.CANCELLED
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:cancel` in the namespace of the run's job."""
@@ -134,7 +143,8 @@ class CancelExecution(Command, frozen=True, kw_only=True):
 class Skip(NamedTuple):
     """A decision to skip a job's fire times from `first_us` to `last_us`.
 
-    `next_us` is the first fire time after them.
+    `next_us` is the first fire time after them. `code` is missing below level 6. `fire_times` has
+    each fire time with its original time, unless there are too many or only one that was not moved.
     """
 
     job_id: JobId
@@ -144,6 +154,13 @@ class Skip(NamedTuple):
     fires: int
     next_us: Instant | None
     reason: str
+    code: Reason | None = None
+    fire_times: tuple[tuple[Instant, Instant], ...] = ()
+
+    @property
+    def reason_code(self) -> Reason:
+        """Why the fire times are skipped, whichever release proposed that."""
+        return self.code or released_reason(self.reason)
 
 
 class Fire(NamedTuple):
@@ -170,6 +187,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
 
     `skips` are applied first, then `fires`, then `begins`. `in_line` are fire times that wait while
     their job has an open run, instead of being skipped. `restrictions` apply to `begins`.
+    `moved` has the original times of those fire times that a calendar or a trial has moved.
     """
 
     IS_AUTOMATIC = True
@@ -181,6 +199,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
     begins: tuple[Begin, ...] = ()
     in_line: tuple[Fire, ...] = ()
     restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
+    moved: dict[JobId, dict[Instant, Instant]] = field(default_factory=dict)
 
 
 class PreparedRun(Value, frozen=True, kw_only=True):
@@ -361,6 +380,37 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     reason: str
     completed_us: Instant
     result: AttemptResult | None
+    reason_code: Reason | None = None
+    """Why the run was skipped, cancelled or, although it failed, stopped by a user."""
+
+    @property
+    def outcome(self) -> Outcome:
+        """The outcome of this run."""
+        return outcome_of(self.status, self.reason_code)
+
+    @property
+    def decides_work(self) -> bool:
+        """Whether this run's outcome becomes that of its work."""
+        run = self.execution
+        is_first = not (run.is_repeat or run.repeats_success)
+        return is_first or self.decides(was_done=bool(run.repeats_success))
+
+    @property
+    def settles_work(self) -> bool:
+        """Whether the run leaves nothing to repair: it succeeded, or a user rejected it."""
+        return not self.outcome.is_loss and self.decides(was_done=False)
+
+    def decides(self, *, was_done: bool) -> bool:
+        """Return whether this run replaces an outcome that its work already has.
+
+        A run that did not reach its end changes nothing, but a rejected approval is an end. A
+        success stands, unless a backfill repeated the work on request and failed.
+        """
+        if self.status in (Status.SKIPPED, Status.CANCELLED):
+            return False
+        if not was_done or self.status is Status.SUCCESS:
+            return True
+        return self.execution.trigger is Trigger.BACKFILL and self.outcome is Outcome.FAILED
 
     @property
     def cause(self) -> Cause:
@@ -393,7 +443,20 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
     fires: int
     next_us: Instant | None
     reason: str
+    reason_code: Reason
     experiment: str = ""
+    fire_times: tuple[tuple[Instant, Instant], ...] = ()
+
+    @property
+    def outcome(self) -> Outcome:
+        """The outcome of these fire times.
+
+        A pause is meant to be temporary, so a job that deletes itself afterwards has missed them.
+        """
+        is_final = self.next_us is None and self.job.spec.after_last_run is AfterLastRun.DELETE
+        if is_final and self.reason_code in (Reason.PAUSE, Reason.POLICY):
+            return Outcome.MISSED
+        return outcome_of(Status.SKIPPED, self.reason_code)
 
     def to_document(self, reading: EventContext) -> Document:
         fires = f"{self.fires} fire times" if self.fires > 1 else "one fire time"

@@ -9,6 +9,7 @@ from msgspec import UNSET, structs
 from engine.core.ids import Instant
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.jobs.retry import retry_wait_us
+from engine.model.runs import released_reasons
 from engine.model.runs.attempt_trace import merged_lease_trace, unfinished_trace_json
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
@@ -17,7 +18,7 @@ from engine.model.runs.execution import (
     Execution,
     Status,
 )
-from engine.model.runs.outcome import STOPPED_SUFFIX
+from engine.model.runs.reason import Reason
 from engine.state.command_leases import is_command, lease_to_former_leader
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (
@@ -48,7 +49,7 @@ from engine.state.rules.endings import (
     stop_steps,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resumes import retry_obstacle
+from engine.state.rules.resumes import is_stopped_by_user, retry_obstacle
 from engine.state.state import State
 
 LOST_ATTEMPTS_MAX = 10
@@ -73,6 +74,8 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         ):
             late += 1
             continue
+        if not context.rules.records_work and result.error.endswith(released_reasons.UNCONFIRMED):
+            result = structs.replace(result, is_unconfirmed=True)
         if result.report is not UNSET:
             result = recordable_result(result, context)
         if (label := result.injected) is not UNSET:
@@ -231,8 +234,10 @@ def _end_or_retry(
         )
     failures = execution.failures + 1
     if execution.id in state.flows and (obstacle := retry_obstacle(state, execution)):
-        if obstacle == STOPPED_SUFFIX:  # it ends the reason, where it decides the outcome
-            ended = end_execution(sender, execution, Status.FAILED, result.error, at, result)
+        if is_stopped_by_user(state.flows[execution.id], sender):
+            ended = end_execution(
+                sender, execution, Status.FAILED, result.error, at, result, code=Reason.USER
+            )
             return structs.replace(ended, reason=ended.reason + obstacle)
         if failures < policy.max_attempts:
             reason = result.error + obstacle

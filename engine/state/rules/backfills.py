@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Final
 
 from engine.core.ids import backfill_execution_id
-from engine.model.jobs.job import Concurrency
 from engine.model.runs.backfill import BackfillState
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
@@ -21,7 +20,7 @@ from engine.state.messages.backfills import (
     CancelBackfill,
     StartBackfill,
 )
-from engine.state.repairs import outcome_for_backfill
+from engine.state.repeats import is_occupied, outcome_for_backfill
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import backfill_cancellation, stop
 from engine.state.rules.jobs import job_not_found, reject_stale_generation
@@ -86,14 +85,18 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
     begun = 0
     for fire_us, next_us in command.fires:
         job = state.jobs[backfill.job_id]
-        is_open = bool(state.open_by_job.get(job.id))
         if backfill.next_us != fire_us or backfill.open >= backfill.parallel:
             break
-        if is_open and job.spec.concurrency is not Concurrency.ALLOW:
+        if is_occupied(state, job):
             break
         identity = backfill_execution_id(backfill.id, fire_us)
         run_context = first_context(
-            Trigger.BACKFILL, job.id, identity, fire_us, initiator=backfill.by
+            Trigger.BACKFILL,
+            job.id,
+            identity,
+            fire_us,
+            initiator=backfill.by,
+            original_us=command.moved.get(fire_us, 0) if state.records_work else 0,
         )
         outcome = outcome_for_backfill(state, backfill, fire_us)
         if outcome is Outcome.OPEN:

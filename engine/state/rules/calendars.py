@@ -14,7 +14,6 @@ from engine.state.messages.calendars import (
     DeleteCalendar,
     SaveCalendar,
 )
-from engine.state.rules.dependency_tracking import recheck_all_dependents
 from engine.state.rules.endings import (
     backfill_cancellation,
     reject_past_next_fire,
@@ -25,6 +24,7 @@ from engine.state.rules.endings import (
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
+from engine.state.waiting_runs import recheck_all_dependents
 
 
 @decides(SaveCalendar)

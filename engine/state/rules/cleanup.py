@@ -17,7 +17,13 @@ from engine.state.flows import Abort
 from engine.state.messages import Event
 from engine.state.messages.workflows import FlowAborted
 from engine.state.rules.attempts import finish_attempt
-from engine.state.rules.endings import drain, has_steps_to_drain, interrupted_result, stop
+from engine.state.rules.endings import (
+    drain,
+    has_steps_to_drain,
+    interrupted_result,
+    stop,
+    stopped_for,
+)
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.steps import FINAL, abandon_step
 from engine.state.state import State
@@ -80,7 +86,9 @@ def _abort(
     for key in flow.executions:
         execution = state.executions[key]
         if execution.part and execution.part.node not in graph.cleanup:
-            yield from cancel_run(state, execution, abort.reason, context)
+            yield from cancel_run(
+                state, stopped_for(execution, run.stop_code), abort.reason, context
+            )
 
 
 @evolves(FlowAborted)

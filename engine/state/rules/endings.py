@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from dataclasses import replace
 
-from msgspec import UNSET, structs
+from msgspec import UNSET, UnsetType, structs
 
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.canary import Handover
@@ -20,6 +20,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import StepStatus, graph_of
 from engine.state.command_leases import is_command, mark_stopping
 from engine.state.flows import Abort
@@ -30,8 +31,9 @@ from engine.state.messages.workers import AttemptLeased
 from engine.state.messages.workflows import FlowAborted
 from engine.state.outcomes import record_end
 from engine.state.remote_attempts import confirms_stop, lease_to_leader
-from engine.state.repairs import record_mark
-from engine.state.rules.dependency_tracking import note_end, update_waiting_index
+from engine.state.repair_progress import finish_item
+from engine.state.repeats import record_mark
+from engine.state.rules.dependency_tracking import update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage
 from engine.state.rules.steps import FINAL, abandon_step, finish_step
@@ -57,6 +59,8 @@ def skipped_fires(job: Job, skip: Skip, experiment: str = "") -> FiresSkipped:
         fires=skip.fires,
         next_us=skip.next_us,
         reason=skip.reason,
+        reason_code=skip.reason_code,
+        fire_times=skip.fire_times,
         experiment=experiment,
     )
 
@@ -103,8 +107,12 @@ def end_execution(
     reason: str,
     at: Instant,
     result: AttemptResult | None = None,
+    *,
+    code: Reason | None = None,
 ) -> ExecutionEnded:
     """Return the event that ends a run. Its reason includes what the run had to wait for."""
+    if status is Status.CANCELLED:
+        code = execution.stop_code or Reason.USER
     if execution.waited:
         reason = "; ".join(filter(None, (reason, f"waited for {execution.waited}")))
     return ExecutionEnded(
@@ -114,6 +122,7 @@ def end_execution(
         reason=reason,
         completed_us=result.finished_us if result else at,
         result=result,
+        reason_code=code,
     )
 
 
@@ -144,6 +153,11 @@ def attribute_to_experiment(state: State, run: Execution, result: AttemptResult)
         flow = state.flows[run.id]
         is_injected = flow.failed_only_by(flow.injected, graph_of(job))
     return run.with_exposure(run.exposure.experiment, fails_attempt=is_injected)
+
+
+def stopped_for(run: Execution, code: Reason | UnsetType) -> Execution:
+    """Return a run with the reason why it is about to be cancelled."""
+    return structs.replace(run, stop_code=UNSET if code is Reason.USER else code)
 
 
 def stop(
@@ -191,7 +205,9 @@ def drain(
     for node in [node for node, step in flow.steps.items() if step.status not in FINAL]:
         yield from abandon_step(state, run.id, node, StepStatus.CANCELLED, abort.reason, context.at)
     for key in flow.executions:
-        yield from stop(state, state.executions[key], abort.reason, context)
+        yield from stop(
+            state, stopped_for(state.executions[key], run.stop_code), abort.reason, context
+        )
 
 
 def end_stopped(
@@ -229,7 +245,7 @@ def stop_steps(
     if state.flows and (flow := state.flows.get(run.id)):
         for identity in flow.executions:
             if (step := state.executions.get(identity)) is not None:
-                yield from stop_now(state, step, reason, context)
+                yield from stop_now(state, stopped_for(step, run.stop_code), reason, context)
 
 
 def ends_when_disabled(execution: Execution) -> bool:
@@ -275,8 +291,6 @@ def ended(state: State, event: ExecutionEnded) -> None:
         dequeue_from_workers(state, stored, state.job_of(stored))
     if stored.after:
         update_waiting_index(state, stored, None)
-    if state.awaited.users:
-        note_end(state, event)
     siblings = state.open_by_job[execution.job_id]
     siblings.remove(execution.id)
     if not siblings:
@@ -297,6 +311,8 @@ def ended(state: State, event: ExecutionEnded) -> None:
         execution.failed_by or (flow and flow.injected)
     )
     record_end(state, event, is_injected=is_injected)
+    if execution.repair:
+        finish_item(state, event)
 
 
 def _count_backfill_run(state: State, identity: str, event: ExecutionEnded) -> None:

@@ -33,9 +33,6 @@ from engine.state.outcomes import record_skip
 from engine.state.rules.canaries import count_canary_run
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.dependency_tracking import (
-    note_manual_run,
-    note_run,
-    note_skip,
     update_waiting_index,
 )
 from engine.state.rules.endings import (
@@ -56,6 +53,7 @@ from engine.state.rules.worker_queue import (
     enqueue_for_worker,
 )
 from engine.state.state import State
+from engine.state.timelines import note_run
 
 # Aliases for enum members that every run uses: a lookup costs as much as a line of a rule.
 _SCHEDULE, _PENDING, _RUNNING = Trigger.SCHEDULE, Status.PENDING, Status.RUNNING
@@ -73,7 +71,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
     if any(is_outdated(state, skip) for skip in command.skips):
         return Rejected(code="CONFLICT", message="a pause was ended meanwhile", hint="plan again")
     begun: list[str] = []
-    handoffs = state.replicas.handoffs
+    handoffs, moved = state.replicas.handoffs, command.moved if state.records_work else {}
     for skip in command.skips:
         job = claimable(state, skip.job_id, skip.generation, skip.first_us)
         if job is not None:
@@ -87,7 +85,11 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if state.canaries:
             job = state.version_for_next_run(job)
         identity = execution_id(job.id, fire.generation, fire.fire_us)
-        if (slots := slots_to_start_at_once(state, job, fire.fire_us)) is not None:
+        original_us = moved[job.id].get(fire.fire_us, 0) if job.id in moved else 0
+        if (
+            not original_us
+            and (slots := slots_to_start_at_once(state, job, fire.fire_us)) is not None
+        ):
             # Built in one step: two copies would be a third of what a claim costs on every node.
             running = Execution(
                 id=identity,
@@ -104,7 +106,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
             )
             claim: Event = AttemptBegun(execution=running, claimed=True, next_us=fire.next_us)
         else:
-            claim = yield from _claim(state, job, fire, identity, context)
+            claim = yield from _claim(state, job, fire, identity, original_us, context)
         yield claim
         if type(claim) is AttemptBegun:
             begun.append(identity)
@@ -120,18 +122,23 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
 
 
 def _claim(
-    state: State, job: Job, fire: Fire, identity: ExecutionId, context: Context
+    state: State,
+    job: Job,
+    fire: Fire,
+    identity: ExecutionId,
+    original_us: Instant,
+    context: Context,
 ) -> Generator[Event, None, Event]:
     """Cancel the runs that a fire time replaces, and return the event that decides it."""
     fire_us, start_us = fire.fire_us, job.planned_start(fire.fire_us)
     drawn_us = 0 if start_us == fire_us else start_us
-    run_context = first_context(_SCHEDULE, job.id, identity, fire_us)
+    run_context = first_context(_SCHEDULE, job.id, identity, fire_us, original_us=original_us)
     run = new_run(
         state,
         job,
         identity,
         run_context,
-        stores_context=False,
+        stores_context=bool(original_us),
         due_us=drawn_us,
         planned_us=drawn_us,
     )
@@ -141,7 +148,15 @@ def _claim(
         admitted = admit_fire(state, job, run)
     if isinstance(admitted, Obstacle):
         skip = Skip(
-            job.id, fire.generation, fire_us, fire_us, 1, fire.next_us, admitted.description
+            job.id,
+            fire.generation,
+            fire_us,
+            fire_us,
+            1,
+            fire.next_us,
+            admitted.description,
+            admitted.reason,
+            ((fire_us, original_us),) if original_us else (),
         )
         return skipped_fires(job, skip, admitted.experiment)
     claim = AttemptBegun if admitted.status is _RUNNING else ExecutionAdded
@@ -180,8 +195,6 @@ def prepared(state: State, event: RunPrepared) -> None:
 def skipped(state: State, event: FiresSkipped) -> None:
     """Advance a job past its skipped fire times, and update its last-run record."""
     _advance(state, event.job.id, event.next_us)
-    if state.awaited.users:
-        note_skip(state, event)
     record_skip(state, event)
 
 
@@ -222,10 +235,12 @@ def begun(state: State, event: AttemptBegun) -> None:
         _advance(state, execution.job_id, event.next_us)
         if state.canaries:
             count_canary_run(state, execution.job_id)
-        if state.awaited.users:
-            note_run(state, execution, claimed=True)
         if state.shares.quotas and not execution.is_reported:
             count_run(state, execution.job_id)
+    if previous is None and (
+        execution.job_id in state.awaited.users or state.jobs[execution.job_id].spec.dependencies
+    ):
+        note_run(state, execution, claimed=event.claimed)
 
 
 @evolves(ExecutionQueued)
@@ -261,7 +276,4 @@ def added(state: State, event: ExecutionAdded) -> None:
         _advance(state, execution.job_id, event.next_us)
     if state.canaries and (event.claimed or execution.trigger is Trigger.EVENT):
         count_canary_run(state, execution.job_id)
-    if state.awaited.users:
-        note_run(state, execution, claimed=event.claimed)
-        if event.covers_latest:
-            note_manual_run(state, execution)
+    note_run(state, execution, claimed=event.claimed, stands_in=event.covers_latest)

@@ -10,6 +10,7 @@ from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, Canary
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import EarlierRelease, Job, JobSpec
 from engine.model.pause import ScopeKind
+from engine.model.runs.reason import Reason
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
@@ -35,8 +36,6 @@ from engine.state.rules.dependencies import (
 )
 from engine.state.rules.dependency_tracking import (
     follow,
-    note_switch,
-    recheck_dependents,
     release_dependents,
     remove_dependencies,
 )
@@ -48,6 +47,7 @@ from engine.state.rules.endings import (
     reject_undecided_fire,
     running_backfills,
     stop_now,
+    stopped_for,
     supersede,
 )
 from engine.state.rules.owners import disown, note_lost_target, own_job
@@ -59,6 +59,8 @@ from engine.state.rules.slots import reject_over_job_quota
 from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.spent import is_spent
 from engine.state.state import State, full_name
+from engine.state.timelines import note_switch
+from engine.state.waiting_runs import recheck_dependents
 
 DISMISSED_MAX = 20
 """The most dismissed recommendations that a job remembers."""
@@ -453,7 +455,12 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         return refusal
     yield from supersede(state, command.superseded)
     for execution_id in tuple(state.open_by_job.get(job.id, ())):
-        yield from stop_now(state, state.executions[execution_id], "the job was deleted", context)
+        yield from stop_now(
+            state,
+            stopped_for(state.executions[execution_id], Reason.USER),
+            "the job was deleted",
+            context,
+        )
     for backfill in running_backfills(state, job.id):
         yield backfill_cancellation(backfill, "the job was deleted", context.at)
     if context.rules.follows_references:
@@ -475,6 +482,8 @@ def deleted(state: State, event: JobDeleted) -> None:
     release_dependents(state, job.id)
     state.deleted_approvers.pop(job.id, None)
     state.last_runs.pop(job.id, None)
+    state.work.set_losses(job.id, [])
+    state.work.set_timeline(job.id, [])
     state.replicas.handoffs.pop(job.id, None)
     state.ran.pop(job.id, None)
     if state.canaries.pop(job.id, None):

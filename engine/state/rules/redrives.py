@@ -7,7 +7,6 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, redriven_execution_id
-from engine.model.jobs.job import Concurrency
 from engine.model.pause import pause_of
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
@@ -24,7 +23,7 @@ from engine.state.messages.redrives import (
     StartRedrive,
 )
 from engine.state.pause_index import pauses_for
-from engine.state.repairs import recent_outcome
+from engine.state.repeats import is_occupied, recent_outcome
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.runs import add_run, new_run
@@ -86,8 +85,7 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
         # The leader may have proposed the run before it saw the pause.
         pauses = pauses_for(state, job.id)
         is_paused = context.rules.holds_waiting_runs and pause_of(pauses, job, context.at)
-        is_busy = job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
-        if outcome or is_paused or is_busy:
+        if outcome or is_paused or is_occupied(state, job):
             continue
         identity = redriven_execution_id(redrive.id, run)
         if earlier:

@@ -6,23 +6,24 @@ from msgspec import UNSET
 
 from engine.core import limits
 from engine.model.jobs.job import Concurrency, Job
-from engine.model.runs.context import first_context
-from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.context import Deviation, first_context
+from engine.model.runs.execution import Execution, Trigger
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.released_reasons import released_reason
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     CancelExecution,
-    ExecutionAdded,
     MarkRunDone,
     TriggerJob,
 )
-from engine.state.repairs import is_due_as_step, recent_outcome
+from engine.state.repeats import is_due_as_step, open_run, recent_outcome
 from engine.state.rules.cleanup import cancel_run
-from engine.state.rules.endings import end_execution
+from engine.state.rules.endings import stopped_for
 from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides
 from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resume
-from engine.state.rules.runs import add_run, new_run, replace_runs
+from engine.state.rules.runs import add_run, mark_as_done, new_run, replace_runs
+from engine.state.run_queue import competing_runs
 from engine.state.state import REQUESTS_MAX, State
 
 
@@ -40,13 +41,13 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
         message = "the history that was searched for this run is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
-    if refusal := _reject_start(state, job):
+    run = _requested_run(state, state.requested_version(job, command.version), command, context)
+    if refusal := _reject_done_work(state, command, run) or _reject_start(state, job, run):
         return refusal
     if command.repeats and not command.force and is_due_as_step(state, command.repeats.work):
         message = f"run {command.replay_of} is a step that its workflow may still repeat"
         hint = "wait for the workflow's run or backfill to end, or cancel it"
         return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
-    run = _requested_run(state, state.requested_version(job, command.version), command, context)
     yield from replace_runs(state, job, run, context)
     inputs = run.context.inputs if run.context else command.inputs
     is_flow = job.spec.is_workflow or not run.context
@@ -56,21 +57,41 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         context.rules.manual_runs_cover_latest_fire
         and command.trigger is Trigger.MANUAL
         and job.enabled
+        and run.full_context.deviation is not Deviation.INPUTS
     )
     yield add_run(state, run, covers_latest=covers_latest)
     return Accepted(value=run.id)
 
 
-def _reject_start(state: State, job: Job) -> Rejected | None:
+def _reject_done_work(state: State, command: TriggerJob, run: Execution) -> Rejected | None:
+    """Reject a repeat of work that is done or being done, if the caller asked for that check."""
+    if not (command.only_if_undone and state.records_work):
+        return None
+    work = run.full_context.work
+    if not (
+        run.repeats_success or open_run(state, run.job_id, work) or state.work.is_in_repair(work)
+    ):
+        return None
+    progress = "already done" if run.repeats_success else "being repeated"
+    message = f"the work of run {command.replay_of} is {progress}"
+    hint = "set run_anyway to do it again"
+    return Rejected(code="CONFLICT", message=message, field="run_anyway", hint=hint)
+
+
+def _reject_start(state: State, job: Job, run: Execution) -> Rejected | None:
     """Reject a request if the version is not approved, or the job cannot take another run."""
     open_ids, field = state.open_by_job.get(job.id, ()), "concurrency"
+    is_forbidden = job.spec.concurrency is Concurrency.FORBID
+    takes_turns = state.records_work and run.is_repeat and not competing_runs(state, run)
     if job.needs_review:
         message = f"version {job.version} of {job.name} has not been approved"
         field, hint = "version", "ask another user to approve it"
-    elif open_ids and job.spec.concurrency is Concurrency.FORBID:
+    elif open_ids and is_forbidden and not takes_turns:
         message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for that run to end, cancel it, or set concurrency to allow"
-    elif job.spec.concurrency is Concurrency.QUEUE and len(open_ids) > limits.QUEUED_RUNS.maximum:
+    elif (is_forbidden or job.spec.concurrency is Concurrency.QUEUE) and len(
+        open_ids
+    ) > limits.QUEUED_RUNS.maximum:
         message = f"the job's queue is full: {limits.QUEUED_RUNS.maximum} runs are waiting"
         hint = "wait for a run to end, or cancel one"
     else:
@@ -83,7 +104,16 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
     if command.repeats:
         run_context = command.repeats.for_repeat(command.replay_of, actor)
     else:
-        run_context = first_context(command.trigger, job.id, identity, context.at, initiator=actor)
+        run_context = first_context(
+            command.trigger,
+            job.id,
+            identity,
+            context.at,
+            initiator=actor,
+            deviation=command.deviation if state.records_work else None,
+        )
+    known = state.work.records.get(run_context.work)
+    was_done = known.outcome is Outcome.SUCCEEDED if known else command.was_done
     return new_run(
         state,
         job,
@@ -93,6 +123,7 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
         replay_of=command.replay_of,
         change=command.change,
         overrides=(command.repeats and command.change) or UNSET,
+        repeats_success=was_done or UNSET,
         traceparent=command.traceparent,
     )
 
@@ -111,8 +142,7 @@ def mark_done(state: State, command: MarkRunDone, context: Context) -> Decision:
     job = state.stable_version(job)
     run_context = command.repeats.for_repeat(command.run, str(context.actor))
     run = new_run(state, job, command.execution_id, run_context, replay_of=command.run)
-    yield ExecutionAdded(execution=run)
-    yield end_execution(job, run, Status.SUCCESS, f"marked as done: {command.note}", context.at)
+    yield from mark_as_done(state, job, run, command.note)
     return Accepted(value={"id": run.id, "note": command.note})
 
 
@@ -125,5 +155,6 @@ def cancel(state: State, command: CancelExecution, context: Context) -> Decision
         return Rejected(
             code="CONFLICT", message=message, field="id", hint="the run has already ended"
         )
-    yield from cancel_run(state, execution, command.reason, context)
+    code = command.reason_code if context.rules.records_work else released_reason(command.reason)
+    yield from cancel_run(state, stopped_for(execution, code), command.reason, context)
     return Accepted(value=command.id)

@@ -9,6 +9,7 @@ from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.execution import Execution, Part, Status
 from engine.model.runs.outcome import STOPPED_SUFFIX
+from engine.model.runs.reason import Reason
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
@@ -27,9 +28,9 @@ from engine.model.workflows.workflow import (
 from engine.state.flows import Flow, Items
 from engine.state.levels import Rules
 from engine.state.messages import Rejected
-from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
+from engine.state.messages.executions import ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
-from engine.state.repairs import awaits_backfill, is_repeated_since
+from engine.state.repeats import awaits_backfill, is_repeated_since
 from engine.state.rules.registry import evolves
 from engine.state.state import State
 
@@ -153,7 +154,7 @@ def _repeats(flow: Flow, graph: Graph, effective: set[str]) -> Repeats:
 def retry_obstacle(state: State, run: Execution) -> str:
     """Return why a failed workflow run must not be retried, as the end of its reason, or ""."""
     flow, workflow = state.flows[run.id], state.dispatched_version(run)
-    if _is_stopped_by_user(flow, workflow):
+    if is_stopped_by_user(flow, workflow):
         return STOPPED_SUFFIX
     if flow.stopped:
         return f"; not retried, because a user stopped step {next(iter(flow.stopped))}"
@@ -170,7 +171,7 @@ def retry_obstacle(state: State, run: Execution) -> str:
     return ""
 
 
-def _is_stopped_by_user(flow: Flow, workflow: Job) -> bool:
+def is_stopped_by_user(flow: Flow, workflow: Job) -> bool:
     """Return whether rejections and cancellations by users are all that made a run fail."""
     if not flow.stopped or flow.open or flow.abort:
         return False
@@ -182,8 +183,8 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     step, part = event.execution, event.execution.part
     assert part is not None
     inner = state.flows.get(step.id) if event.job.spec.is_workflow else None
-    is_cancelled = event.status is Status.CANCELLED and event.reason.startswith(USER_CANCELLATION)
-    is_stopped = is_cancelled or (inner and _is_stopped_by_user(inner, event.job))
+    is_cancelled = event.reason_code is Reason.CANCELLED
+    is_stopped = is_cancelled or (inner and is_stopped_by_user(inner, event.job))
     if is_stopped and state.rules.remembers_stopped_steps:
         flow.stopped[part.node] = flow.stopped.get(part.node, 0) + 1
     elif inner and inner.stopped:

@@ -13,9 +13,10 @@ from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.admission import Restrictions, admit, needs_preparation
+from engine.state.dependencies import with_upstream_outputs
 from engine.state.messages import Event
 from engine.state.messages.executions import AttemptBegun, ExecutionAdded, ExecutionQueued
-from engine.state.rules.endings import end_execution, stop
+from engine.state.rules.endings import end_execution, stop, stopped_for
 from engine.state.rules.registry import Context
 from engine.state.run_queue import competing_runs
 from engine.state.slots import apply_rate_quota
@@ -55,17 +56,25 @@ def new_run(
 
 def add_run(state: State, run: Execution, *, covers_latest: bool = False) -> ExecutionAdded:
     """Return the event that stores a requested run, which the leader then begins."""
-    run = apply_rate_quota(state, run)
+    run = apply_rate_quota(state, with_upstream_outputs(state, state.job_of(run), run))
     if run.context and run.due_us <= state.now and needs_preparation(state.job_of(run), run):
         run = structs.replace(run, hold=Reason.PREPARATION)  # saves one log entry
     return ExecutionAdded(execution=run, covers_latest=covers_latest)
+
+
+def mark_as_done(state: State, job: Job, run: Execution, note: str) -> Iterator[Event]:
+    """Record a new run that succeeds without an attempt."""
+    yield ExecutionAdded(execution=run)
+    yield end_execution(job, run, Status.SUCCESS, f"marked as done: {note}", state.now)
 
 
 def replace_runs(state: State, job: Job, run: Execution, context: Context) -> Iterator[Event]:
     """Cancel the runs that a new run replaces, if its job has `concurrency: replace`."""
     if job.spec.concurrency is Concurrency.REPLACE:
         for old in competing_runs(state, run):
-            yield from stop(state, old, f"replaced by {run.id}", context)
+            yield from stop(
+                state, stopped_for(old, Reason.REPLACED), f"replaced by {run.id}", context
+            )
 
 
 def begin_attempt(
@@ -94,5 +103,10 @@ def _refusal(state: State, run: Execution, obstacle: Obstacle) -> Event:
         run = run.with_exposure(obstacle.experiment, fails_attempt=False)
     status = Status.FAILED if obstacle.reason is Reason.RESIDENCY else Status.SKIPPED
     return end_execution(
-        state.dispatched_version(run), run, status, obstacle.description, state.now
+        state.dispatched_version(run),
+        run,
+        status,
+        obstacle.description,
+        state.now,
+        code=obstacle.reason,
     )

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from engine.model.runs.execution import Execution, Status
+from engine.model.runs.reason import Reason
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import USER_CANCELLATION
 from engine.state.messages.workflows import InternalStepResult, MarkStep, StepSettled
-from engine.state.repairs import record_mark
+from engine.state.repeats import record_mark
 from engine.state.rules.cleanup import cancel_run
+from engine.state.rules.endings import stopped_for
 from engine.state.rules.registry import Context, Decision, decides
 from engine.state.rules.steps import FINAL, set_step
 from engine.state.state import State
@@ -38,7 +40,9 @@ def mark_step(state: State, command: MarkStep, context: Context) -> Decision:
         mark=mark,
     )
     for key in flow.runs_of(node):
-        yield from cancel_run(state, state.executions[key], USER_CANCELLATION, context)
+        yield from cancel_run(
+            state, stopped_for(state.executions[key], Reason.CANCELLED), USER_CANCELLATION, context
+        )
     return Accepted(value=run.id)
 
 

@@ -32,7 +32,7 @@ from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
 from engine.state.remote_attempts import may_still_run
-from engine.state.repairs import supersede_steps
+from engine.state.repeats import supersede_steps
 from engine.state.rules.resumes import prepare_retry, remember_for_retry
 from engine.state.state import State
 

@@ -9,6 +9,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.circuit import Circuit
 from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.reason import Reason
 from engine.state.levels import Rules
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.targets import (
@@ -151,10 +152,11 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
         until = rfc3339(run.due_us // 1_000_000 * 1_000_000)
         attempt = "sent" if run.attempt == 1 else "tried again"
         reason = f"not {attempt}: it could wait until {until}"
-        circuit = state.circuits.get(run.awaits)
+        code, circuit = Reason.TARGET, state.circuits.get(run.awaits)
         is_ordered = circuit is not None and circuit.is_open and bool(circuit.by)
         if is_ordered and context.rules.names_circuits_opened_by_users and run.attempt == 1:
             reason = f"not sent, because a user opened the circuit: it could wait until {until}"
+            code = Reason.USER
         is_replaced = (
             context.rules.skips_unsent_scheduled_runs
             and run.trigger is Trigger.SCHEDULE
@@ -162,5 +164,7 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
         )
         is_skipped = run.attempt == 1 and (is_ordered or is_replaced)
         status = Status.SKIPPED if is_skipped else Status.FAILED
-        yield end_execution(state.dispatched_version(run), run, status, reason, context.at)
+        yield end_execution(
+            state.dispatched_version(run), run, status, reason, context.at, code=code
+        )
     return Accepted(value=count)

@@ -23,10 +23,10 @@ from engine.state.event_batches import EventBatches
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.time import AimJobs, JobsAimed, SetTimeBack, TimeSetBack
 from engine.state.rules.cluster import reject_stale_epoch
-from engine.state.rules.dependency_tracking import recheck_all_dependents
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
+from engine.state.waiting_runs import recheck_all_dependents
 
 OUTDATED: Final = Rejected(
     code="CONFLICT",

@@ -19,6 +19,7 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
 from engine.model.workflows.checkpoint import entry_path
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
@@ -163,7 +164,9 @@ def _start_step(
     may_skip = is_own and job.spec.semaphores and job.spec.on_full is WhenFull.SKIP
     if may_skip and (queued := state.executions[identity]).is_waiting_for_permits:
         reason = f"no room: it would have waited for {queued.waited}"
-        yield end_execution(job, execution, Status.SKIPPED, reason, context.at)
+        yield end_execution(
+            job, execution, Status.SKIPPED, reason, context.at, code=Reason.CAPACITY
+        )
     return [identity]
 
 
@@ -179,6 +182,7 @@ def _step_context(state: State, run: Execution, going: StepStart, identity: str)
         identity,
         flow.scheduled_us or run.scheduled_us,
         timezone=parent.timezone or state.dispatched_version(run).spec.timezone,
+        original_us=parent.original_us,
         work=work,
         initiator=parent.initiator,
         requested_by=parent.requested_by,
@@ -228,7 +232,9 @@ def _finish_run(
         result = _with_outputs(result, outputs)
     may_still_run = flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS
     if may_still_run and _ends_in_doubt(state, execution):
-        result = structs.replace(result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}")
+        result = structs.replace(
+            result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}", is_unconfirmed=True
+        )
         yield from end_as_unknown(state, execution, result, context)
         return
     if failed and not flow.abort and (line := flow.steps[failed[0]].cause_line):

@@ -30,14 +30,18 @@ class HealthView(ScheduleView):
 
     def failing_jobs(self, at: Instant) -> list[Job]:
         """Return the jobs whose health is `failing` or `missed`, in no particular order."""
-        health = self.health_lookup(at)
+        health, losses = self.health_lookup(at), self._state.work.losses
         return [
             job
             for job_id, last in self._state.last_runs.copy().items()
-            if (last.failures or last.loss) and (job := self.job(job_id)) and health(job).is_failing
+            if (last.failures or last.released_loss or job_id in losses)
+            and (job := self.job(job_id))
+            and health(job).is_failing
         ]
 
     def _health(self, job: Job, *, is_paused: bool) -> Health:
         awaits_approval = job.spec.is_workflow and bool(self.pending_approvals(job))
         last = self.last_run(job.id)
-        return health_of(job, last, is_paused=is_paused, awaits_approval=awaits_approval)
+        return health_of(
+            job, last, self.loss(job.id), is_paused=is_paused, awaits_approval=awaits_approval
+        )

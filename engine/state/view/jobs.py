@@ -126,7 +126,7 @@ class JobView(BaseView):
     def unmet_dependencies(self, job: Job, fire_us: Instant) -> str:
         """Return why a job's dependencies already rule out a fire time, or "" if they do not."""
         with self._lock:
-            return check_dependencies(self._state, job.spec, fire_us).reason
+            return check_dependencies(self._state, job, fire_us).reason
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
         """Return the jobs that depend on a job."""

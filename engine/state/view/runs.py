@@ -1,23 +1,30 @@
-"""Queries on open runs, workflow runs, backfills and redrives."""
+"""Queries on open runs, workflow runs, and the repeats of earlier work."""
 
 from __future__ import annotations
+
+from dataclasses import replace
+
+from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.model.circuit import Circuit
-from engine.model.jobs.health import LastRun
+from engine.model.jobs.health import LastRun, Loss
 from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive
+from engine.model.runs.repair import Repair
+from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
 from engine.state.deadlocks import Deadlock, find_deadlock
-from engine.state.dependencies import fire_outcome_at, runs_to_recheck
-from engine.state.dependency_state import FireOutcome
+from engine.state.dependencies import runs_to_recheck, upstream_outputs, work_at
 from engine.state.flow_progress import Progress, progress_of
+from engine.state.health import loss_of
 from engine.state.long_waits import long_waits
-from engine.state.repairs import outcome_for_backfill, recent_outcome, repair_position
+from engine.state.repair_progress import check_item, next_items
+from engine.state.repeats import is_occupied, outcome_for_backfill, recent_outcome, repair_position
 from engine.state.slots import (
     SemaphoreUsage,
     semaphore_usage,
@@ -42,14 +49,63 @@ class RunView(BaseView):
         with self._lock:
             return list(self._state.redrives.values())
 
+    def repairs(self) -> list[Repair]:
+        """Return copies of all stored repairs, oldest first."""
+        return [*filter(None, map(self.repair, [*self._state.work.repairs]))]
+
+    def repair(self, identity: str) -> Repair | None:
+        """Return a copy of a repair, in which the next item of each job says what it waits for."""
+        state = self._state
+        with self._lock:
+            if (repair := state.work.repairs.get(identity)) is None:
+                return None
+            items = dict(repair.items)
+            for item in (items[keys[0]] for keys in repair.queues.values()):
+                run = state.executions.get(item.run)
+                waits = run and run.waits_for and f"waits for {run.waits_for}"
+                reason = waits if run else check_item(state, repair, item, state.now).reason
+                items[item.work] = structs.replace(item, reason=reason)
+            return replace(repair, items=items, queues={})
+
+    def repairs_to_advance(self, at: Instant) -> list[str]:
+        """Return the IDs of the repairs that have an item to start or end."""
+        if not (repairs := self._state.work.repairs):
+            return []
+        with self._lock:
+            return [
+                key for key, repair in repairs.items() if any(next_items(self._state, repair, at))
+            ]
+
+    def loss(self, job_id: JobId) -> Loss | None:
+        """Return a summary of a job's failed and missed work since it last succeeded."""
+        if self._state.records_work and job_id not in self._state.work.losses:
+            return None
+        with self._lock:
+            return loss_of(self._state, job_id)
+
+    def streak(self, job_id: JobId) -> int:
+        """Return a job's consecutive failures or, if there are none, its missed fire times."""
+        last, loss = self.last_run(job_id), self.loss(job_id)
+        return (last.failures if last else 0) or (loss.count if loss else 0)
+
+    def upstream_outputs(self, job: Job) -> dict[str, dict[str, str]]:
+        """Return the outputs of a job's dependencies that a run would read if it started now."""
+        with self._lock:
+            return upstream_outputs(self._state, job, self._state.now)
+
+    def is_occupied(self, job: Job) -> bool:
+        """Return whether a backfill or redrive must wait for other runs of a job."""
+        with self._lock:
+            return is_occupied(self._state, job)
+
     def last_run(self, job_id: JobId) -> LastRun | None:
         """Return the outcome of a job's latest fire time that ran or was skipped."""
         return self._state.last_runs.get(job_id)
 
-    def dependency_outcome(self, job_id: JobId, fire_us: Instant) -> FireOutcome | None:
+    def dependency_outcome(self, job_id: JobId, fire_us: Instant) -> WorkRecord | None:
         """Return a fire time's outcome as the job's dependents see it, or None if undecided."""
         with self._lock:
-            return fire_outcome_at(self._state, job_id, fire_us)
+            return work_at(self._state, job_id, fire_us)
 
     def execution(self, execution_id: ExecutionId) -> Execution | None:
         """Return the open run with this id, or None."""
@@ -126,16 +182,16 @@ class RunView(BaseView):
             return runs_to_recheck(self._state, most) or startable_queued_runs(self._state, most)
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
-        """Return whether dependent runs or a workflow's next step wait for this run to end.
+        """Return whether dependents, a repair or a workflow's next step wait for this run to end.
 
         This is called for every run that ends.
         """
         waiting = self._state.awaited.waiting
         run = None
-        if waiting or self._state.flows:
+        if waiting or self._state.flows or self._state.work.repairs:
             run = self._state.executions.get(execution_id)
         is_step = run is not None and run.part is not None and run.part.item < 0
-        return is_step or (run is not None and run.job_id in waiting)
+        return is_step or (run is not None and (run.job_id in waiting or bool(run.repair)))
 
     def use_of(self, semaphore: str, most: int) -> SemaphoreUsage:
         """Return a semaphore's usage by resource key, with up to `most` holders and waiters."""

@@ -17,6 +17,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
 from engine.model.workflows.workflow import StepStatus
 from engine.state.messages import Accepted, Committed, Event, Rejected
@@ -305,6 +306,7 @@ def story() -> list[Committed]:
                 fires=5,
                 next_us=None,
                 reason="missed while no leader was there",
+                reason_code=Reason.TOO_LATE,
                 experiment="ops/down",
             ),
             FindingChanged(finding=make_finding(), job=changed),

@@ -108,13 +108,13 @@ def test_policies_hold_back_every_kind_of_run_until_they_are_deleted(leader, age
     leader.begin()
     leader.deny()
     assert claim_due(leader, agenda).skips[0].reason.startswith("policy stop")
-    assert agenda.plan_backfills_and_redrives(NOW) == []
+    assert agenda.plan_repeats(NOW) == []
     assert leader.call(agenda.plan_steps(NOW, None)) is None
     leader.wait(10)
     claim_due(leader, agenda)
     leader.delete(*leader.state.resources)
     assert claim_due(leader, agenda).fires
-    assert len(agenda.plan_backfills_and_redrives(NOW)) == 2
+    assert len(agenda.plan_repeats(NOW)) == 2
     assert leader.call(agenda.plan_steps(NOW, None)).going
 
 
@@ -125,7 +125,7 @@ def test_a_job_that_cannot_be_planned_is_tried_again_after_a_minute(
     leader.backfill()
     injector.fail(leader.view, "fires", lambda _: True)
     claim_due(leader, agenda)
-    agenda.plan_backfills_and_redrives(NOW)
+    agenda.plan_repeats(NOW)
     assert (agenda.errors, injector.reported) == ({"job_a": REASON}, [("job", "job_a")] * 2)
     assert agenda.wait_us(NOW, NOW) == MINUTE
     monkeypatch.undo()
@@ -140,12 +140,12 @@ def test_rejected_work_is_suspended_for_a_minute(leader, agenda, injector):
     leader.redrive()
     agenda.plan_due(NOW, NOW, 9)
     agenda.suspend_job("job_a", RuntimeError())
-    for command in agenda.plan_backfills_and_redrives(NOW):
-        agenda.suspend_backfill_or_redrive(command, RuntimeError())
+    for command in agenda.plan_repeats(NOW):
+        agenda.suspend_repeats(command, RuntimeError())
     assert injector.reported == [("job", "job_a"), ("backfill", "bf"), ("redrive", "rd")]
     assert agenda.wait_us(NOW, NOW) == MINUTE
-    assert agenda.plan_backfills_and_redrives(NOW + MINUTE - 1) == []
-    assert len(agenda.plan_backfills_and_redrives(NOW + MINUTE)) == 2
+    assert agenda.plan_repeats(NOW + MINUTE - 1) == []
+    assert len(agenda.plan_repeats(NOW + MINUTE)) == 2
     agenda.begin(leader.view.epoch)
     assert agenda.errors == {}
 

@@ -32,7 +32,7 @@ def current_messages():
         template(expression)
         for path in (*STATE.glob("rules/*.py"), STATE / "referrers.py")
         for expression in message_expressions(ast.parse(path.read_text()))
-    } | {re.sub(r"\d[\d,]*", "{}", cap.shared_message) for cap in CAPS}
+    } | {re.sub(r"\d[\d,]*", "{}", cap.shared_message) for cap in CAPS if cap.shared_message}
 
 
 def test_no_rejection_message_is_reworded():

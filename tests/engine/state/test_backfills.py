@@ -81,7 +81,7 @@ def test_backfill_runs_every_span_and_finishes() -> None:
     assert fire_times == [20 * SECOND, 30 * SECOND, 50 * SECOND, 60 * SECOND]
     backfill = log.state.backfills["bfl_1"]
     assert (backfill.state, backfill.succeeded, backfill.failed) == (BackfillState.DONE, 3, 1)
-    assert log.state.last_runs["job_backup"].loss.count == 1
+    assert len(log.state.work.losses["job_backup"]) == 1
 
 
 def test_backfill_respects_its_parallel_limit() -> None:

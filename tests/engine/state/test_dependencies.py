@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
+from engine.model.runs.context import first_context
 from engine.model.runs.execution import AttemptOutcome, Status, Trigger
-from engine.state.dependencies import runs_to_recheck
+from engine.state.dependencies import runs_to_recheck, work_at
 from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages import Committed
@@ -262,7 +263,11 @@ def test_replayed_run_counts_for_its_dependents() -> None:
     end(log, first, AttemptOutcome.CANCELLED)
     recheck_waiting(log)
     replay = TriggerJob(
-        job_id="job_a", execution_id="exe_again", trigger=Trigger.REPLAY, replay_of=first
+        job_id="job_a",
+        execution_id="exe_again",
+        trigger=Trigger.REPLAY,
+        replay_of=first,
+        repeats=first_context(Trigger.SCHEDULE, "job_a", first, T),
     )
     log.ok(replay)
     end(log, second, AttemptOutcome.CANCELLED)
@@ -312,9 +317,7 @@ def test_a_manual_run_in_an_old_log_does_not_count() -> None:
     log.index += 1
     command = TriggerJob(job_id="job_extract", execution_id="exe_hand")
     apply(log.state, log.index, Entry(at=T, actor="ann", request_id="", command=command, level=3))
-    assert [outcome.status for outcome in log.state.awaited.fates["job_extract"]] == [
-        Status.CANCELLED
-    ]
+    assert work_at(log.state, "job_extract", T).status is Status.CANCELLED
 
 
 def test_run_acquires_slots_only_after_its_dependencies_finish() -> None:

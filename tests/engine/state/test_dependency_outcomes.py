@@ -1,10 +1,10 @@
 """Tests for the outcomes of an upstream job `a` that its dependent job `b` sees."""
 
 import pytest
-from msgspec import UNSET
 
 from engine.model.kinds.namespace import PER_MINUTE
 from engine.model.runs.backfill import Backfill
+from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
 from engine.state.dependencies import awaited_runs
 from engine.state.messages.backfills import BeginBackfill, StartBackfill
@@ -84,7 +84,9 @@ def test_a_waiting_run_is_rechecked_only_when_its_outcome_has_changed(machine):
     assert not machine.view.next_in_line(9)
     machine.report(upstream, "failed")
     assert machine.view.next_in_line(9)
-    machine.trigger(replay_of=upstream)
+    machine.trigger(
+        replay_of=upstream, repeats=first_context(Trigger.SCHEDULE, "job_a", upstream, NOW)
+    )
     assert not machine.view.next_in_line(9)
 
 
@@ -99,20 +101,20 @@ def test_a_fire_time_that_will_not_run_ends_the_wait(machine, command):
     run = machine.fire("b")
     machine.ok(command)
     assert machine.view.next_in_line(9) == [machine.runs[run]]
-    assert machine.view.dependency_outcome("job_a", NOW).experiment is UNSET
+    assert machine.view.dependency_outcome("job_a", NOW).experiment == ""
 
 
 def test_a_fire_time_that_was_disabled_stays_skipped_unless_it_runs_after_all(machine):
     machine.ok(DisableJob(id="job_a"))
     machine.ok(EnableJob(id="job_a", next_us=NOW))
-    assert [fate.status for fate in machine.state.awaited.fates["job_a"]] == ["skipped"]
+    assert [work.status for work in machine.state.work.timeline_of("job_a")] == ["skipped"]
     machine.fire()
-    assert [fate.status for fate in machine.state.awaited.fates["job_a"]] == ["pending"]
+    assert [work.status for work in machine.state.work.timeline_of("job_a")] == ["pending"]
 
 
 def test_only_recent_pending_and_awaited_outcomes_are_retained(machine):
     def retained():
-        return [(fate.fire_us - NOW) // SECOND for fate in machine.state.awaited.fates["job_a"]]
+        return [(work.fire_us - NOW) // SECOND for work in machine.state.work.timeline_of("job_a")]
 
     machine.fire("b")
     machine.report(machine.fire())

@@ -65,7 +65,7 @@ def test_a_dependent_run_inherits_the_experiment(machine, label, experiment):
     machine.add("b", dependencies=["a"])
     run = machine.fire("b")
     fail(machine, machine.fire(), label)
-    assert machine.view.dependency_outcome("job_a", NOW).experiment == (experiment or UNSET)
+    assert machine.view.dependency_outcome("job_a", NOW).experiment == experiment
     assert machine.end(machine.start(run)).execution.failed_by == experiment
 
 

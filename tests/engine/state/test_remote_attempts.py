@@ -97,7 +97,12 @@ def test_a_statement_that_may_have_outlived_its_timeout_is_retried_or_unknown(
     machine, level, fields, is_retried
 ):
     machine.level = level
-    machine.report(run := start_statement(machine, **fields), "timeout", error=UNCONFIRMED_SUFFIX)
+    result = (
+        {"error": "reworded", "is_unconfirmed": True}
+        if level > 5
+        else {"error": UNCONFIRMED_SUFFIX}
+    )
+    machine.report(run := start_statement(machine, **fields), "timeout", **result)
     assert machine.runs[run].attempt == 2 if is_retried else machine.end(run).status == "unknown"
 
 

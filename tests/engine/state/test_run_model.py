@@ -7,11 +7,12 @@ import pytest
 
 from engine.core.clock import from_datetime
 from engine.model.runs.execution import Status, Trigger
-from engine.model.runs.outcome import OUTCOME_SQL, OVERRUN_SUFFIX, STOPPED_SUFFIX, outcome_of
+from engine.model.runs.outcome import STOPPED_SUFFIX
 from engine.model.runs.reason import Obstacle, Reason
+from engine.model.runs.released_reasons import OUTCOME_SQL
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import Fire, FiresSkipped, MarkRunDone, Skip, StartExecutions
-from engine.state.repairs import is_repeated_since, repair_position
+from engine.state.repeats import is_repeated_since, repair_position
 from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE, job_step
 from tests.kit.jobs import SECOND
 
@@ -217,16 +218,19 @@ def test_a_run_that_is_marked_as_done_counts_as_a_success(machine):
         ("skipped", "no ping came", "missed"),
         ("skipped", "dependencies: a failed", "missed"),
         ("skipped", "concurrency: execution e is still open", "skipped"),
-        ("skipped", "concurrency: execution e is still open" + OVERRUN_SUFFIX, "missed"),
+        (
+            "skipped",
+            "concurrency: e is open; the job is not due again for at least 12 hours",
+            "missed",
+        ),
         ("skipped", "paused by ann: missed", "skipped"),
         ("cancelled", "cancelled by ann", "skipped"),
     ],
 )
-def test_python_and_sql_agree_on_outcomes(status, reason, outcome):
+def test_the_outcomes_of_released_rows_are_read_from_their_text(status, reason, outcome):
     query = f"SELECT {OUTCOME_SQL} FROM (SELECT ? AS status, ? AS reason)"
     with duckdb.connect() as db:
         assert db.execute(query, [status, reason]).fetchone() == (outcome,)
-    assert outcome_of(status, reason) == outcome
 
 
 def health(machine):

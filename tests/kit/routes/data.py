@@ -140,6 +140,9 @@ class Data:
     async def new_redrive(self) -> str:
         return await self.create("redrives", {"executions": ["$new_failed_run"]})
 
+    async def new_repair(self) -> str:
+        return await self.create("repairs", {"jobs": ["$new_enabled_job"], "which": "incomplete"})
+
     async def new_pause(self) -> str:
         return await self.create("pauses", {"scope": "job:$new_job", "for": "1h"})
 

@@ -16,7 +16,6 @@ from engine.history.queries.recent_failures import PastFailure
 from engine.history.storage.rows import empty_rows, project
 from engine.history.storage.schema import STORED
 from engine.history.storage.sqlfiles import sql
-from engine.model.runs.outcome import outcome_of
 from engine.state.messages import Committed
 from tests.simulation.database import run_query
 
@@ -57,13 +56,14 @@ class MemoryHistory:
         latest = {}
         for row in self._select("executions"):
             is_recent = row["recorded_at"] >= since_us and after < row["raft_index"] <= through
-            if is_recent and row["status"] != "success":
-                key = row["job_id"], outcome_of(row["status"], row["reason"]), row["trigger"]
+            if is_recent and row["run_outcome"] in ("failed", "missed"):
+                key = row["job_id"], row["run_outcome"], row["trigger"]
                 latest.pop(key, None)
                 latest[key] = PastFailure(
                     *map(row.get, ("job_id", "id", "status", "trigger")),
                     row["scheduled_until"] or row["scheduled_time"],
                     *map(row.get, ("recorded_at", "reason", "error", "status_code")),
+                    reason_code=row["reason_code"],
                     name=f"{row['namespace']}/{row['job_name']}",
                 )
         return list(latest.values())
@@ -101,7 +101,7 @@ class MemoryHistory:
     def _origin(self, run: dict[str, Any]) -> tuple[Any, ...]:
         """Describe a run without a context, which at the current level has no values."""
         names = ("id", "job_id", "trigger", "scheduled_time", "replay_of")
-        return *map(run.get, names), "{}", "{}", [], False, False, "", ""
+        return *map(run.get, names), "{}", "{}", [], False, False, "", 0, ""
 
     def _step(self, step: dict[str, Any]) -> tuple[Any, ...]:
         run = self.execution(step["execution_id"]) or {"response": "", "attempts": 0}

@@ -17,6 +17,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.guards.coordinator import TargetCoordinator
 from engine.history.queries.recent_failures import PastFailure
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import work_of
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
 from tests.simulation.mixes.dispatch import Response, VirtualWorker
@@ -76,6 +77,7 @@ class MixNode(SimNode):
     def _make_gate(self, *_defaults: Any) -> Gate:
         self.history = self._make_history()
         gate = super()._make_gate(self.history.execution, PlainKeyring(Path("none")))
+        gate.executions._find_work = partial(work_of, self.history)
         gate.executions._find_contexts = partial(contexts_of, self.history)
         return gate
 

@@ -42,12 +42,13 @@ class SqlDispatcher(Carrier[Options], StoppableDispatcher[Client[Options]]):
 
     def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result for the `TimeoutError` that is being handled."""
-        ending = "the statement was cancelled"
-        if isinstance(sys.exception(), UnconfirmedCancellation):
-            ending = UNCONFIRMED_SUFFIX
+        is_unconfirmed = isinstance(sys.exception(), UnconfirmedCancellation)
+        ending = UNCONFIRMED_SUFFIX if is_unconfirmed else "the statement was cancelled"
         if self.is_stopped:
-            return attempt.finish(EMPTY_REPLY, ending, AttemptOutcome.CANCELLED)
-        result = super().overdue(request, attempt)
-        if not attempt.reached:
-            return result
-        return structs.replace(result, error=f"{result.error}; {ending}")
+            result = attempt.finish(EMPTY_REPLY, ending, AttemptOutcome.CANCELLED)
+        elif attempt.reached:
+            result = super().overdue(request, attempt)
+            result = structs.replace(result, error=f"{result.error}; {ending}")
+        else:
+            return super().overdue(request, attempt)
+        return structs.replace(result, is_unconfirmed=True) if is_unconfirmed else result

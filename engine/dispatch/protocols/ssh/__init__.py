@@ -65,10 +65,13 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
             took_us = self._clock.monotonic_us() - begun_us
             report = await log.finish(ran.report, finds_cause=ran.has_failed_by_itself(options))
         ran = structs.replace(ran, report=report)
+        is_unconfirmed = ran.began and ran.timed_out and ran.exit_status is None and not ran.signal
         if is_cancelled := ran.timed_out and self.is_stopped:
             error = ran.error if ran.began and ran.error else "the command was cancelled"
             ran = structs.replace(ran, timed_out=False, error=error)
         result = result_of_run(request, order, options, ran, started_us, took_us)
+        if is_unconfirmed:
+            result = structs.replace(result, is_unconfirmed=True)
         return structs.replace(result, outcome=AttemptOutcome.CANCELLED) if is_cancelled else result
 
     async def _run_command(

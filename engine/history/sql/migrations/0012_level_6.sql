@@ -4,6 +4,11 @@ ALTER TABLE executions ADD COLUMN cause_line VARCHAR;
 ALTER TABLE executions ADD COLUMN cpu_ms DOUBLE;
 ALTER TABLE executions ADD COLUMN peak_memory_bytes BIGINT;
 ALTER TABLE executions ADD COLUMN warnings JSON;
+ALTER TABLE executions ADD COLUMN run_outcome VARCHAR;
+ALTER TABLE executions ADD COLUMN reason_code VARCHAR;
+ALTER TABLE executions ADD COLUMN work_key VARCHAR;
+ALTER TABLE executions ADD COLUMN decides_work BOOLEAN;
+ALTER TABLE executions ADD COLUMN fire_times JSON;
 ALTER TABLE findings ADD COLUMN metric VARCHAR;
 
 CREATE TABLE attempt_reports (

@@ -1,0 +1,95 @@
+"""Routes that list work with its outcomes."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from msgspec import structs
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.deps import Limit, confirm_read, services_of
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, not_found
+from app.api.routing import ApiRouter
+from app.features.executions.queries import catch_up, find_execution
+from app.features.work import schemas
+from app.features.work.documents import (
+    work_document,
+)
+from app.features.work.selection import periods_of, select_jobs
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import read_work, work_of
+from engine.model.runs.context import Trigger
+from engine.model.runs.execution import Execution
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.work import WorkRecord, open_work
+
+router = ApiRouter(
+    prefix="/api/v1", needs="execution:read", tags=["work"], dependencies=[Depends(confirm_read)]
+)
+
+
+@router.get("/work", responses=errors(400, 404))
+async def list_work(
+    request: Request,
+    job: Annotated[list[str] | None, Query(description="Only these jobs, by ID or name.")] = None,
+    tag: Annotated[list[str] | None, Query(description="Also the jobs with these tags.")] = None,
+    namespace: str = "",
+    since: Annotated[
+        str, Query(description="A duration before now, a time, or a date in each job's zone.")
+    ] = "7d",
+    until: Annotated[str, Query(description="The exclusive end. Default: now.")] = "",
+    outstanding: Annotated[
+        bool, Query(description="Only work that has failed or was missed, until it is repaired.")
+    ] = False,
+    limit: Limit = 100,
+) -> Reply[schemas.WorkList]:
+    """List fire times, manual starts and events with their outcomes, newest first."""
+    services = services_of(request)
+    jobs = select_jobs(services, job or (), tag or (), namespace)
+    periods = periods_of(jobs, since, until, services.clock.now_us())
+    open_runs = services.view.open_executions()
+    await catch_up(services)
+    finished = await run_in_threadpool(
+        read_work,
+        services.history,
+        periods,
+        whole=() if outstanding else periods,
+        outcomes=(Outcome.FAILED, Outcome.MISSED) if outstanding else None,
+        most=limit + 1,
+    )
+    works = {work.key: work for work in finished if work.is_outstanding or not outstanding}
+    for work in map(_open, open_runs):
+        start_us, end_us = periods.get(work.job_id, (0, 0))
+        is_listed = start_us <= work.fire_us < end_us and work.cause is not Trigger.WORKFLOW
+        if work.key in works or (is_listed and not outstanding):
+            works[work.key] = work
+    newest = sorted(works.values(), key=lambda work: -work.fire_us)[:limit]
+    listed = [work_document(services.view, work) for work in newest]
+    return fetched(request, {"work": listed, "more": max(len(works), len(finished)) > limit})
+
+
+@router.get("/executions/{execution_id}/work", responses=errors(404))
+async def read_execution_work(request: Request, execution_id: str) -> Reply[schemas.Work]:
+    """Show the present outcome of a run's work, which a later repeat may have decided."""
+    services = services_of(request)
+    job_id = (await find_execution(services, execution_id))["job_id"]
+    open_runs = services.view.open_executions(job_id)
+    await catch_up(services)
+    contexts = await run_in_threadpool(contexts_of, services.history, [execution_id])
+    context = contexts.get(execution_id)
+    for work in map(_open, open_runs):
+        if work.run == execution_id or (context and work.key == context.work):
+            return fetched(request, work_document(services.view, work))
+    decided = (
+        await run_in_threadpool(work_of, services.history, job_id, context) if context else None
+    )
+    if decided is None:
+        raise not_found("work of run", execution_id, "for a step, ask about its workflow's run")
+    return fetched(request, work_document(services.view, decided))
+
+
+def _open(run: Execution) -> WorkRecord:
+    return structs.replace(open_work(run), reason=run.waits_for and f"waits for {run.waits_for}")

@@ -1,0 +1,220 @@
+"""Loads the work that a repair may select or depend on, with one record for each fire time."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+import orjson
+from msgspec import structs
+
+from app.api.problems import invalid
+from engine.core import limits
+from engine.core.clock import DAY_US
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant, JobId
+from engine.history.queries.work import FOREVER_US, read_work
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.document import document_timing
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.runs.execution import Execution
+from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
+from engine.state.view import View
+from engine.timing.schedule import Span
+
+
+class _Change(NamedTuple):
+    at_us: Instant
+    is_enabled: bool
+    document: str
+
+
+class PastWork:
+    """The finished and open work of some jobs. Loading it blocks.
+
+    Args:
+        jobs: the jobs of a repair, in the order of their dependencies.
+        spans: the requested time ranges. A job without any is downstream of the others.
+        open_runs: read before the history, so that no run is in neither.
+        is_complete: whether successful and unscheduled fire times may be selected.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        history: Readable,
+        jobs: Sequence[Job],
+        spans: Mapping[JobId, Sequence[Span]],
+        open_runs: Sequence[Execution],
+        *,
+        now_us: Instant,
+        is_complete: bool,
+    ):
+        self._view, self._history, self._now_us = view, history, now_us
+        self._remaining = limits.REPAIR_HISTORY.maximum
+        self._jobs = {job.id: job for job in jobs}
+        self._periods: dict[JobId, Span] = {}
+        for job in jobs:
+            self._add_period(job, spans.get(job.id, ()))
+        whole = self._add_dependencies(jobs) | ({*self._jobs} if is_complete else set())
+        self._records = defaultdict[JobId, dict[str, WorkRecord]](dict)
+        # The runs of a job that only workflows start can be what its dependents need.
+        with_steps = any(not self._jobs[job_id].spec.has_schedule for job_id in whole)
+        recorded = read_work(
+            history, self._periods, whole=whole, with_steps=with_steps, most=self._remaining + 1
+        )
+        self._count(len(recorded))
+        for work in (*recorded, *map(open_work, open_runs)):
+            if not work.is_range:
+                self._records[work.job_id][work.key] = work
+        for work in recorded:
+            if work.is_range:
+                self._add_fire_times(work, self.spec_at(self._jobs[work.job_id], work.fire_us))
+        for job in map(self._jobs.__getitem__, whole):
+            for period, spec in self._unscheduled_periods(job):
+                self._add_fire_times(period, spec, most=None if is_complete else 1)
+
+    def of(self, job: Job) -> list[WorkRecord]:
+        """Return a job's work, oldest first."""
+        return sorted(self._records[job.id].values(), key=lambda work: work.fire_us)
+
+    def timeline(self, job: Job) -> list[WorkRecord]:
+        """Return the work of a job that dependencies can ask for."""
+        return [
+            work for work in self.of(job) if work.cause.has_fire_time or not job.spec.has_schedule
+        ]
+
+    def spec_at(self, job: Job, at_us: Instant) -> JobSpec:
+        """Return the schedule settings that a job had at a time."""
+        changes = self._changes[job.id] if at_us <= job.updated_at else []
+        index = bisect_left(changes, at_us, key=lambda change: change.at_us)
+        try:
+            return document_timing(orjson.loads(changes[index - 1].document)) if index else job.spec
+        except InvalidDocument:  # this release no longer supports that syntax
+            return job.spec
+
+    def outputs(self, runs: Sequence[str]) -> dict[str, dict[str, str]]:
+        """Return the outputs of some finished runs."""
+        rows = self._query("run_outputs", ids=runs) if runs else ()
+        return {run: orjson.loads(text) for run, text in rows}
+
+    def _add_period(self, job: Job, spans: Sequence[Span]) -> None:
+        """Cover a job's own ranges, and the fire times that may depend on its upstreams' work."""
+        for span in spans:
+            self._extend(job, *span)
+        for upstream in self._upstream(job):
+            if period := self._periods.get(upstream.id):
+                # The schedules may have changed since, hence the margin.
+                end_us = self._view.fires(upstream).next_after(period[1]) or self._now_us
+                end_us = self._view.fires(job).next_after(end_us) or self._now_us
+                self._extend(job, period[0], min(end_us + DAY_US, self._now_us + 1))
+
+    def _add_dependencies(self, jobs: Sequence[Job]) -> set[JobId]:
+        """Extend the periods to the earlier work that dependencies need, and return those jobs."""
+        dependents = {job.id: self._periods[job.id] for job in jobs if job.spec.dependencies}
+        previous = self._extend_backwards({*dependents})
+        upstream_ids = set()
+        for job_id, (start_us, end_us) in dependents.items():
+            job = self._jobs[job_id]
+            for upstream in self._upstream(job):
+                upstream_ids.add(upstream.id)
+                if not upstream.spec.has_schedule:
+                    self._extend(upstream, previous.get(job_id, 0), self._now_us + 1)
+                elif job.spec.dependencies and job.spec.dependencies.every_fire_time:
+                    self._extend(
+                        upstream, min(start_us, previous.get(job_id, job.created_at)), end_us
+                    )
+                else:
+                    self._extend(upstream, start_us, end_us)
+        self._extend_backwards(upstream_ids)
+        return {*dependents, *upstream_ids}
+
+    def _extend_backwards(self, job_ids: set[JobId]) -> dict[JobId, Instant]:
+        """Extend the periods of some jobs to their previous fire times, and return those."""
+        times = [self._periods[job_id][0] for job_id in job_ids]
+        previous = dict(self._query("work_before", jobs=[*job_ids], times=times)) if times else {}
+        for job_id, at_us in previous.items():
+            self._extend(self._jobs[job_id], at_us, at_us)
+        return previous
+
+    def _extend(self, job: Job, start_us: Instant, end_us: Instant) -> None:
+        start, end = self._periods.get(job.id, (start_us, end_us))
+        self._jobs[job.id], self._periods[job.id] = job, (min(start, start_us), max(end, end_us))
+
+    def _upstream(self, job: Job) -> Iterator[Job]:
+        return filter(None, map(self._view.job, job.spec.depends_on))
+
+    def _unscheduled_periods(self, job: Job) -> Iterator[tuple[WorkRecord, JobSpec]]:
+        """Yield the periods before a job was first enabled, and in which it was disabled."""
+        changes = [*self._changes[job.id], _Change(FOREVER_US, True, "")]
+        first_us = (
+            next(change.at_us for change in changes if change.is_enabled)
+            if changes[1:]
+            else job.created_at
+        )
+        yield unscheduled_work(job.id, 0, first_us, "the job was not scheduled yet"), job.spec
+        for change, following in pairwise(changes):
+            if change.at_us >= first_us and not change.is_enabled:
+                period = unscheduled_work(
+                    job.id, change.at_us + 1, following.at_us, "the job was disabled"
+                )
+                yield period, self.spec_at(job, period.fire_us)
+
+    def _add_fire_times(self, period: WorkRecord, spec: JobSpec, most: int | None = None) -> None:
+        """Add those fire times of a range that have no record of their own.
+
+        With `most`, only the first after each record are added. A dependency needs no others.
+        """
+        job, records = self._jobs[period.job_id], self._records[period.job_id]
+        start_us, end_us = self._periods[job.id]
+        after_us, last_us = max(start_us, period.fire_us) - 1, min(end_us - 1, period.last_us)
+        is_current = spec.has_same_fire_times(job.spec)
+        schedule = self._view.fires(job) if is_current else self._view.fires_of(spec, job.id)
+        starts = [
+            after_us,
+            *(
+                work.fire_us
+                for work in records.values()
+                if most and after_us < work.fire_us < last_us
+            ),
+        ]
+        fires = [
+            at
+            for start in starts
+            for at in schedule.between(start, last_us, most or self._remaining + 1)
+        ]
+        self._count(len(fires))
+        originals = {
+            work.original_us or work.fire_us
+            for work in records.values()
+            if work.cause.has_fire_time
+        }
+        for fire_us in fires:
+            original_us = self._view.original_time(job, fire_us) if is_current else fire_us
+            if original_us not in originals:
+                work = structs.replace(
+                    period.at(fire_us), original_us=0 if original_us == fire_us else original_us
+                )
+                records.setdefault(work.key, work)
+
+    def _count(self, amount: int) -> None:
+        self._remaining -= amount
+        if self._remaining < 0:
+            reason = f"these jobs have more than {limits.REPAIR_HISTORY.amount} in this period"
+            raise invalid("since", reason, "choose a shorter period or fewer jobs")
+
+    @cached_property
+    def _changes(self) -> dict[JobId, list[_Change]]:
+        changes = defaultdict[JobId, list[_Change]](list)
+        for job_id, *change in self._query("job_timings", jobs=[*self._jobs]):
+            changes[job_id].append(_Change(*change))
+        return changes
+
+    def _query(self, name: str, **parameters: Any) -> list[Any]:
+        with self._history.cursor() as db:
+            return db.execute(sql(name), parameters).fetchall()

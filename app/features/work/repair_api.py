@@ -1,0 +1,186 @@
+"""Routes that preview, start, follow and cancel repairs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final, cast
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.body import read_model
+from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.work import schemas
+from app.features.work.documents import (
+    repair_document,
+    repair_summary,
+    work_identity,
+)
+from app.features.work.planning import RepairPlan, RepairPlanner
+from app.features.work.selection import requested_spans, with_downstream
+from app.features.work.writes import RepairWrites
+from app.node.services import Services
+from app.writes.policies import add_warning
+from app.writes.refused import forbidden
+from app.writes.run_previews import previewed_inputs
+from engine.core.errors import Problem
+from engine.core.ids import Instant, repair_id
+from engine.guard.caller import Caller
+from engine.guard.need import Need, needs_on_job
+from engine.guard.policy.runs import describe_hold
+from engine.model.jobs.job import Job
+from engine.model.runs.repair import Action, Repair
+from engine.state.view import View
+
+PREVIEWED_INPUTS_MAX: Final = 200
+
+router = ApiRouter(
+    prefix="/api/v1/repairs",
+    needs="execution:read",
+    tags=["work"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.post(
+    "",
+    status_code=202,
+    responses=documents(202, Envelope[schemas.RepairDetail], 400, 404, 409, 503)
+    | documents(200, Envelope[schemas.RepairDetail]),
+    openapi_extra=json_body(schemas.RepairRequest),
+)
+@needs("execution:replay")
+async def start_repair(
+    request: Request, key: Key, dry_run: bool = False
+) -> Reply[schemas.RepairDetail]:
+    """Repair work in the order of its dependencies, or mark it as done.
+
+    With `dry_run`, or if there is nothing to repair, the response only has the plan.
+    """
+    services, actor = services_of(request), cast("Caller", actor_of(request))
+    body = await read_model(request, schemas.RepairRequest)
+    if body.mark_done and not body.note.strip():
+        raise invalid("note", "is missing", "say why the work counts as done")
+    if not dry_run and (earlier := services.view.repair(repair_id(key))):  # a repeated request
+        return answer(repair_document(services.view, earlier), 202)
+    now_us = _planning_time(services, body)
+    plan = await run_in_threadpool(_plan, services, node_services(request), body, actor, now_us)
+    token = f"{now_us}-{plan.digest}"
+    if body.plan not in ("", token):
+        reason = "the work has changed since the preview, so nothing was started"
+        raise Refusal("CONFLICT", reason, [Problem("plan", reason, "preview the repair again")])
+    jobs = map(services.view.job, {item.job_id for item in plan.items.values()})
+    repair = Repair(
+        id="",
+        items=plan.items,
+        namespaces=tuple(sorted({job.namespace for job in jobs if job})),
+        planned_index=plan.index,
+        parallel=body.parallel,
+        note=body.note,
+        by=str(actor),
+    )
+    writes = services.gate.writer(RepairWrites)
+    if dry_run or not repair.namespaces:
+        writes.check(repair, actor=actor)
+        document = await run_in_threadpool(_preview, node_services(request).view, repair, now_us)
+    else:
+        await writes.start(
+            replace(repair, id=repair_id(key)), plan.known.values(), actor=actor, request_id=key
+        )
+        document = _find(services, repair_id(key))
+    document["plan"] = token
+    document["left_out"] = [
+        {
+            **work_identity(services.view, work.key, work.job_id, work.fire_us),
+            "code": code,
+            "reason": reason,
+        }
+        for work, code, reason in plan.left_out
+    ]
+    return answer(document, 202 if document["id"] else 200)
+
+
+@router.get("")
+async def list_repairs(request: Request) -> Reply[schemas.RepairList]:
+    """List the running and recent repairs, newest first."""
+    view = services_of(request).view
+    repairs = [repair_summary(view, repair) for repair in reversed(view.repairs())]
+    return fetched(request, {"repairs": repairs, "total": len(repairs)})
+
+
+@router.get("/{identity}", responses=errors(404))
+async def read_repair(request: Request, identity: str) -> Reply[schemas.RepairDetail]:
+    """Show the progress of a repair."""
+    return fetched(request, _find(services_of(request), identity))
+
+
+@router.delete("/{identity}", responses=errors(404, 503))
+@needs("execution:replay")
+async def cancel_repair(request: Request, identity: str, key: Key) -> Reply[schemas.RepairDetail]:
+    """Cancel a repair. No more runs are started, and runs in progress continue."""
+    services = services_of(request)
+    _find(services, identity)
+    await services.gate.writer(RepairWrites).cancel(
+        identity, actor=actor_of(request), request_id=key
+    )
+    return answer(_find(services, identity))
+
+
+def _find(services: Services, identity: str) -> schemas.RepairDetail:
+    if (repair := services.view.repair(identity)) is None:
+        raise not_found("repair", identity, "use an ID from chronosctl run repair list")
+    return repair_document(services.view, repair)
+
+
+def _planning_time(services: Services, body: schemas.RepairRequest) -> Instant:
+    """Return the time from which a period such as `7d` is counted: now, or that of the preview."""
+    now_us, previewed = services.clock.now_us(), body.plan.partition("-")[0]
+    if body.plan and not (previewed.isdecimal() and len(previewed) < 19):
+        raise invalid("plan", "is not from a preview", "copy it from the response to a dry run")
+    return min(now_us, int(previewed)) if body.plan else now_us
+
+
+def _plan(
+    services: Services, node: Services, body: schemas.RepairRequest, actor: Caller, now_us: Instant
+) -> RepairPlan:
+    spans = requested_spans(services, body, now_us)
+    jobs = [*filter(None, map(services.view.job, spans))]
+    for job in jobs:
+        if need := _missing_permission(actor, job):
+            raise forbidden(actor, need)
+
+    def is_permitted(job: Job) -> bool:
+        if need := _missing_permission(actor, job):
+            message = f"this downstream job is left out, because you lack {need.permission}"
+            add_warning("job", (job.namespace, job.name), "downstream", message)
+        return need is None
+
+    if body.downstream:
+        jobs = with_downstream(services.view, jobs, is_permitted)
+    return RepairPlanner(node.view, node.history, node.queries, body, actor).plan(
+        jobs, spans, now_us
+    )
+
+
+def _missing_permission(actor: Caller, job: Job) -> Need | None:
+    required = (*needs_on_job("execution:read", job), *needs_on_job("execution:replay", job))
+    return next((need for need in required if not actor.access.permits(need)), None)
+
+
+def _preview(view: View, repair: Repair, now_us: Instant) -> schemas.RepairDetail:
+    """Describe a planned repair, with the inputs of its first runs and what would hold them."""
+    document = repair_document(view, repair)
+    for shown, item in zip(
+        document["items"][:PREVIEWED_INPUTS_MAX], repair.items.values(), strict=False
+    ):
+        if (job := view.job(item.job_id)) and item.context and item.action is not Action.MARK_DONE:
+            shown["inputs"] = previewed_inputs(view, job, item.context)
+            if hold := view.held_at(job, now_us):
+                shown["reason"] = f"will wait: {describe_hold(hold)}"
+            elif item.checkpoint and item.checkpoint.steps:
+                shown["reason"] = f"reuses {', '.join(item.checkpoint.steps)}"
+    return document

@@ -1,0 +1,138 @@
+"""API models for work and repairs."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import ApiModel, ResponseModel
+from engine.core import limits
+
+OutcomeName = Literal["open", "succeeded", "failed", "missed", "skipped"]
+RepairState = Literal["planned", "running", "succeeded", "failed", "cancelled"]
+Which = Literal["outstanding", "incomplete", "all"]
+
+
+class WorkIdentity(ResponseModel):
+    """Names a piece of work."""
+
+    work: str
+    job_id: str
+    job: str
+    """The job as namespace/name; empty if it was deleted."""
+    scheduled_time: str
+    date: str
+    """The date of `scheduled_time` in the job's time zone, which expressions read as `run.date`."""
+    timezone: str
+
+
+class Work(WorkIdentity):
+    """A fire time, manual start or event, with its outcome after all repeats."""
+
+    kind: Literal["fire_time", "request", "step"]
+    fire_time: str
+    """The original time, which differs from `scheduled_time` if a calendar or trial moved it."""
+    fires: int
+    """1, or the fire times that remain of a long range that ends at `last_fire_time`."""
+    last_fire_time: str | None
+    outcome: OutcomeName
+    execution_id: str
+    """The run that decided the outcome, or that is open."""
+    is_repeated: bool
+    reason: str
+    completed_at: str | None
+
+
+class WorkList(ResponseModel):
+    """Pieces of work, newest first."""
+
+    work: list[Work]
+    more: bool
+
+
+class WorkSelection(ApiModel):
+    """A job's work on one day, or at one time."""
+
+    job: str
+    at: str = Field(description="A date in the job's time zone, or the work's `scheduled_time`.")
+    through: str = Field("", description="The last date or time, if the selection is longer.")
+
+
+class RepairRequest(ApiModel):
+    """The work to repair: that of some jobs in a period, or a selection."""
+
+    jobs: list[str] = Field([], description="Jobs, by ID or name.")
+    tags: list[str] = Field([], description="Also the jobs with all of these tags.")
+    namespace: str = Field("", description="Limits the tags. Alone, it selects all of its jobs.")
+    since: str = Field(
+        "7d", description="A duration before now, a time, or a date in each job's time zone."
+    )
+    until: str = Field("", description="The exclusive end, in the same forms. Default: now.")
+    selection: list[WorkSelection] = Field([], description="Used instead of jobs and a period.")
+    which: Which = Field(
+        "outstanding",
+        description=(
+            "`outstanding` is failed and missed work. `incomplete` adds the fire times that were "
+            "skipped or never scheduled, and `all` also runs successful ones again."
+        ),
+    )
+    downstream: bool = Field(False, description="Includes the work that depends on this work.")
+    mark_done: bool = Field(False, description="Records the work as done instead of running it.")
+    force: bool = Field(False, description="Includes work that may already have had its effect.")
+    parallel: int = Field(10, ge=1, le=100, description="The most jobs that run at once.")
+    note: str = Field("", max_length=limits.NOTE.maximum, description="Needed with `mark_done`.")
+    plan: str = Field(
+        "", description="From a preview. The request is refused if it would now do other work."
+    )
+
+
+class RepairItem(WorkIdentity):
+    """One piece of work in a repair."""
+
+    action: Literal["run", "rerun", "resume", "run_again", "mark_done"]
+    state: Literal["waiting", "running", "succeeded", "failed", "blocked", "cancelled"]
+    execution_id: str
+    reason: str
+    inputs: dict[str, Any]
+    """For the first 200 items of a preview, the inputs that the run will get."""
+
+
+class LeftOutWork(WorkIdentity):
+    """Selected work that a repair does not include."""
+
+    code: Literal["open", "blocked", "needs_force", "cannot_run"]
+    reason: str
+
+
+class RepairSummary(ResponseModel):
+    """A repair, which does work in the order of its dependencies."""
+
+    id: str
+    """Empty for a preview, and if there was nothing to repair."""
+    state: RepairState
+    total: int
+    counts: dict[str, int]
+    """The number of items in each state."""
+    jobs: list[str]
+    note: str
+    by: str
+    started_at: str | None
+    ended_at: str | None
+
+
+class RepairDetail(RepairSummary):
+    """A repair with its items, in order."""
+
+    items: list[RepairItem]
+    left_out: list[LeftOutWork]
+    """Like `plan`, it is only filled in the response to a start or a preview."""
+    plan: str
+    """Identifies the planned work. Send it with the request that confirms a preview."""
+
+
+class RepairList(ResponseModel):
+    """Repairs, newest first."""
+
+    repairs: list[RepairSummary]
+    total: int

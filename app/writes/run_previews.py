@@ -1,0 +1,68 @@
+"""Evaluates the values that a run would get, for previews and to compare runs. This blocks."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from msgspec import structs
+
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work
+from engine.model.jobs.job import Job
+from engine.model.runs.context import Deviation, RunContext, Trigger, first_context
+from engine.model.runs.inputs import run_values_read
+from engine.model.runs.sealed import shown_value
+from engine.scheduler.run_values import completed_context, variables_of
+from engine.state.view import View
+
+
+def fire_time_context(view: View, job: Job, fire_us: Instant) -> RunContext:
+    """Return the context of a new run for one of a job's fire times."""
+    original_us = view.original_time(job, fire_us)
+    return first_context(
+        Trigger.BACKFILL,
+        job.id,
+        "",
+        fire_us,
+        original_us=0 if original_us == fire_us else original_us,
+    )
+
+
+def previewed_inputs(view: View, job: Job, context: RunContext) -> dict[str, Any]:
+    """Return the inputs that a run would get, as far as they are known. They are redacted."""
+    inputs = _completed(view, job, context).inputs
+    return {name: shown_value(value) for name, value in inputs.items()}
+
+
+def deviation_of(view: View, job: Job, manual: RunContext) -> Deviation | None:
+    """Return how a manual run's values differ from those of its job's latest fire time."""
+    has_values = manual.inputs or job.spec.has_expressions or job.spec.is_workflow
+    if not has_values or (fire_us := view.fires(job).last_before(manual.fire_us + 1)) is None:
+        return None
+    latest = structs.replace(
+        fire_time_context(view, job, fire_us), upstream=manual.upstream, work=manual.work
+    )
+    given, scheduled, default = (
+        variables_of(view, job, "", _completed(view, job, context)).values
+        for context in (manual, latest, structs.replace(manual, inputs={}))
+    )
+    for name in manual.inputs:
+        if given["inputs"][name] not in (
+            scheduled["inputs"].get(name),
+            default["inputs"].get(name),
+        ):
+            return Deviation.INPUTS
+    names = {path[0] for path in run_values_read(job.spec, in_defaults=False)}
+    has_same_times = all(given["run"].get(name) == scheduled["run"].get(name) for name in names)
+    return None if has_same_times and given["inputs"] == scheduled["inputs"] else Deviation.DATE
+
+
+def _completed(view: View, job: Job, context: RunContext) -> RunContext:
+    """Return a context with its defaults, unless one fails, which the run itself will report."""
+    try:
+        with Work(job.namespace):
+            return completed_context(view, job, "", context)
+    except (ExpressionError, InvalidDocument):
+        return context

@@ -1,0 +1,133 @@
+"""Reads the outcomes of finished work. Open work is only in the state."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final, NamedTuple
+
+import msgspec
+
+from engine.core.clock import DAY_US
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.runs.context import RunContext
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.work import WorkRecord
+from engine.timing.schedule import Span
+
+FOREVER_US: Final = 1 << 60
+
+
+class LostRun(NamedTuple):
+    """A run or skip whose work, or `fires` of whose fire times, no repeat has made up for."""
+
+    id: ExecutionId
+    job_id: JobId
+    job_name: str
+    namespace: str
+    status: str
+    error: str
+    cause_line: str
+    status_code: int
+    attempts: int
+    trigger: str
+    work: str
+    fires: int
+    scheduled_us: Instant
+    last_us: Instant
+    completed_us: Instant
+    lost_us: Instant
+    """When the work last failed, not counting its reruns and redrives."""
+
+
+def read_work(
+    history: Readable,
+    periods: Mapping[JobId, Span],
+    *,
+    whole: Collection[JobId] = (),
+    outcomes: Collection[Outcome] | None = None,
+    with_steps: bool = False,
+    most: int | None = None,
+) -> list[WorkRecord]:
+    """Return the latest `most` pieces of work in each job's period, oldest first.
+
+    Work that succeeded at its first run is left out, except for the jobs in `whole`. A range
+    overlaps those of its fire times that have their own record.
+    """
+    if not periods:
+        return []
+    starts, ends = zip(*periods.values(), strict=True)
+    parameters = {
+        "jobs": [*periods],
+        "starts": starts,
+        "ends": ends,
+        "ended_since": min(starts) - DAY_US,  # a ping may come before its fire time
+        "whole": [*whole],
+        "outcomes": None if outcomes is None else [outcome.value for outcome in outcomes],
+        "with_steps": with_steps,
+        "most": most,
+    }
+    with history.cursor() as db:
+        rows = db.execute(sql("work_of_jobs"), parameters).fetchall()
+    return [msgspec.json.decode(text, type=WorkRecord) for (text,) in reversed(rows)]
+
+
+def work_of(history: Readable, job_id: JobId, context: RunContext) -> WorkRecord | None:
+    """Return the record of the work that a context names, or of the range that contains it."""
+    period = {job_id: (context.fire_us, context.fire_us + 1)}
+    found = read_work(history, period, whole=[job_id], with_steps=True)
+    exact = [work for work in found if work.key == context.work]
+    ranges = [work for work in found if work.is_range and context.cause.has_fire_time]
+    return next(iter(exact[-1:] or ranges), None)
+
+
+def last_done(
+    history: Readable, jobs: Collection[JobId], since_us: Instant
+) -> dict[JobId, Instant]:
+    """Return the time of each job's latest work after `since_us` that has succeeded."""
+    with history.cursor() as db:
+        return dict(
+            db.execute(sql("work_last_done"), {"jobs": [*jobs], "since": since_us}).fetchall()
+        )
+
+
+def lost_runs(
+    history: Readable,
+    outcome: Outcome,
+    ended: Span,
+    most: int,
+    *,
+    job_id: JobId | None = None,
+    namespace: str | None = None,
+    ids: Sequence[ExecutionId] | None = None,
+) -> list[LostRun]:
+    """Return the dead letters, or the missed fire times, that ended in a period, newest first."""
+    parameters = {
+        "outcome": outcome.value,
+        "since": ended[0],
+        "until": ended[1],
+        "most": most,
+        "job_id": job_id,
+        "namespace": namespace,
+        "ids": None if ids is None else [*ids],
+    }
+    with history.cursor() as db:
+        rows = db.execute(sql("work_lost"), parameters).fetchall()
+    return [LostRun(*row[: len(LostRun._fields)]) for row in rows]
+
+
+def partly_repaired(history: Readable, workflow: JobId, fires: list[Instant]) -> list[Instant]:
+    """Return those fire times of a workflow in which a user repaired or marked a single step."""
+    with history.cursor() as db:
+        rows = db.execute(sql("repaired_steps"), {"job": workflow, "fires": fires}).fetchall()
+    return [fire_us for (fire_us,) in rows]
+
+
+def with_effects(
+    history: Readable, workflow: JobId, fires: list[Instant], steps: list[str]
+) -> list[Instant]:
+    """Return those fire times of a workflow in which one of `steps` may have had its effect."""
+    with history.cursor() as db:
+        rows = db.execute(sql("effective_steps"), {"job": workflow, "fires": fires, "steps": steps})
+        return [fire_us for (fire_us,) in rows.fetchall()]

@@ -1,0 +1,145 @@
+"""Which work a fire time depends on, and whether the outcomes of that work let it start.
+
+The scheduler applies these functions to the state, and the plan of a repair to the history.
+A timeline is a job's work in the order of its fire times.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from engine.core.clock import rfc3339
+from engine.core.ids import Instant
+from engine.model.jobs.dependencies import Condition, Dependencies
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.work import WorkRecord, latest_index, unscheduled_work
+
+LISTED_DEPENDENCIES_MAX: Final = 3
+"""Maximum number of dependencies that a description lists by name."""
+_PHRASES: Final = {
+    Status.FAILED: "failed",
+    Status.CANCELLED: "was cancelled",
+    Status.UNKNOWN: "is unknown",
+    Status.SKIPPED: "was not run",
+}
+
+
+class Verdict(NamedTuple):
+    """What a run `awaits`, or which `unmet` work rules it out. With neither, it can start.
+
+    `experiment` is set if only injected failures rule it out.
+    """
+
+    awaits: str = ""
+    unmet: str = ""
+    experiment: str = ""
+
+
+def latest_work(job_id: str, timeline: Sequence[WorkRecord], at: Instant) -> WorkRecord:
+    """Return the work of a job's latest fire time at or before a time."""
+    index = latest_index(timeline, at)
+    return (
+        timeline[index]
+        if index >= 0
+        else unscheduled_work(job_id, 0, at + 1, "it had no fire time")
+    )
+
+
+def previous_work(timeline: Sequence[WorkRecord], at: Instant) -> list[WorkRecord]:
+    """Return a job's last work before a time that no user decided against, if there is any."""
+    for index in range(latest_index(timeline, at - 1), -1, -1):
+        if timeline[index].outcome is not Outcome.SKIPPED:
+            return [timeline[index]]
+    return []
+
+
+def previous_time(timeline: Sequence[WorkRecord], at: Instant) -> Instant:
+    """Return a job's fire time before a time, or 0 if it had none."""
+    index = latest_index(timeline, at - 1)
+    return min(timeline[index].last_us, at - 1) if index >= 0 else 0
+
+
+def required_work(
+    job: Job, at: Instant, previous_us: Instant, upstream: Job, timeline: Sequence[WorkRecord]
+) -> list[WorkRecord]:
+    """Return the work in an upstream's timeline that a job needs for the fire time `at`."""
+    latest = latest_work(upstream.id, timeline, at)
+    if not upstream.spec.has_schedule and latest.fire_us <= previous_us:
+        return [
+            unscheduled_work(
+                upstream.id, 0, at + 1, "it has not been started since the previous fire time"
+            )
+        ]
+    if not (job.spec.dependencies and job.spec.dependencies.every_fire_time):
+        return [latest]
+    since_us = previous_us or job.created_at
+    first, last = (max(0, latest_index(timeline, time)) for time in (since_us, at))
+    return [*(work for work in timeline[first:last] if work.last_us > since_us), latest]
+
+
+def judge(
+    dependencies: Dependencies, at: Instant, required: Mapping[str, Sequence[WorkRecord]]
+) -> Verdict:
+    """Return whether the condition holds for the required work of each upstream job."""
+    condition, awaited, unmet = dependencies.condition, [], {}
+    for name, works in required.items():
+        if pending := [work for work in works if work.status is Status.PENDING]:
+            awaited.append(_name(name, pending[0], at))
+        elif lost := [work for work in works if not _meets(work.status, condition)]:
+            unmet[name] = lost[0]
+        elif condition in (Condition.ANY_SUCCESS, Condition.ANY_COMPLETE):
+            return Verdict()
+    if awaited and not (unmet and condition is Condition.ALL_SUCCESS):
+        return Verdict(awaits=_listed(awaited))
+    if not unmet:
+        return Verdict()
+    experiments = [work.experiment for work in unmet.values()]
+    return Verdict(
+        unmet=_listed([_describe(name, work, at) for name, work in unmet.items()]),
+        experiment=experiments[0] if all(experiments) else "",
+    )
+
+
+def judge_previous(job: Job, at: Instant, previous: Sequence[WorkRecord]) -> Verdict:
+    """Return whether a job's own previous work has succeeded."""
+    return judge(Dependencies(depends_on=()), at, {f"{job.namespace}/{job.name}": previous})
+
+
+def judge_repair(job: Job, at: Instant, required: Mapping[str, Sequence[WorkRecord]]) -> Verdict:
+    """Return whether a repair can start a fire time. `required` may have the job's own work."""
+    upstream = dict(required)
+    previous = upstream.pop(f"{job.namespace}/{job.name}", ())
+    verdict = judge(job.spec.dependencies or Dependencies(depends_on=()), at, upstream)
+    return verdict if any(verdict) else judge_previous(job, at, previous)
+
+
+def outputs_of(required: Mapping[str, Sequence[WorkRecord]]) -> dict[str, dict[str, str]]:
+    """Return the outputs of the latest required work of each job."""
+    return {name: works[-1].outputs for name, works in required.items() if works}
+
+
+def _meets(status: Status, condition: Condition) -> bool:
+    if condition is Condition.ALL_COMPLETE:
+        return True
+    if condition is Condition.ANY_COMPLETE:
+        return status is not Status.SKIPPED
+    return status is Status.SUCCESS
+
+
+def _name(job: str, work: WorkRecord, at: Instant) -> str:
+    return f"{job} of {rfc3339(work.last_us)}" if work.last_us <= at else job
+
+
+def _describe(job: str, work: WorkRecord, at: Instant) -> str:
+    reason = f" ({work.reason})" if work.reason and work.status is Status.SKIPPED else ""
+    return f"{_name(job, work, at)} {_PHRASES[work.status]}{reason}"
+
+
+def _listed(names: list[str]) -> str:
+    if len(names) > LISTED_DEPENDENCIES_MAX:
+        names = [*names[:LISTED_DEPENDENCIES_MAX], f"{len(names) - LISTED_DEPENDENCIES_MAX} more"]
+    *first, last = names
+    return f"{', '.join(first)} and {last}" if first else last

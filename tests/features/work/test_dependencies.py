@@ -1,0 +1,125 @@
+"""A dependency asks for specific upstream work."""
+
+import pytest
+
+
+@pytest.mark.parametrize(
+    ("inputs", "releases", "health"),
+    [
+        ({"day": "2027-03-01"}, False, "failing"),
+        ({"day": "2027-03-11"}, True, "healthy"),
+        ({}, True, "healthy"),
+    ],
+)
+async def test_only_a_manual_run_of_the_same_work_releases_a_dependent(
+    pipeline, inputs, releases, health
+):
+    await pipeline.add_chain()
+    pipeline.failing = {"extract/11"}
+    pipeline.run_until("11 02:30")
+    pipeline.failing.clear()
+    await pipeline.call("jobs/default/extract/trigger", {"inputs": inputs})
+    pipeline.run_until("11 09:00")
+    assert ("load/11" in pipeline.done, await pipeline.health("extract")) == (releases, health)
+
+
+async def test_a_manual_run_for_another_date_makes_up_for_nothing(pipeline):
+    await pipeline.add_chain("run.previous_date")
+    pipeline.failing = {"extract/10"}
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/load/trigger", {})
+    assert "chronosctl repair default/load" in pipeline.last_response.text + str(
+        pipeline.last_response.headers
+    )
+    assert (pipeline.done, await pipeline.health("load")) == (["load/11"], "missed")
+
+
+async def test_an_upstream_without_a_schedule_must_succeed_since_the_previous_fire_time(pipeline):
+    await pipeline.add("upload", "@manually", enabled=False)
+    await pipeline.call("jobs/default/upload/trigger", {})
+    await pipeline.add("load", "0 3 * * *", dependencies=["upload"])
+    pipeline.failing = {"upload/12"}
+    for day in (12, 13):
+        pipeline.run_until(f"{day} 12:00")
+        await pipeline.call("jobs/default/upload/trigger", {})
+    pipeline.run_until("15 12:00")
+    assert pipeline.done == ["upload/10", "load/11", "upload/13", "load/14"]
+
+
+async def test_runs_that_wait_for_a_repair_start_with_their_own_dates(pipeline):
+    await pipeline.add_chain(wait_for_repair=True, timeout="5d")
+    pipeline.failing = {"extract/11", "extract/12"}
+    pipeline.run_until("14 09:00")
+    assert {request[-2:] for request in pipeline.done} == {"13", "14"}
+    assert len(pipeline.done) == 6
+    pipeline.failing.clear()
+    await pipeline.repair("extract")
+    assert sorted(pipeline.done) == [
+        f"{job}/{day}" for job in ("extract", "load", "report") for day in (11, 12)
+    ]
+
+
+async def test_a_rerun_overtakes_a_run_that_waits_for_its_dependency(pipeline):
+    await pipeline.add_chain()
+    pipeline.failing, pipeline.slow = {"load/11"}, {"extract/12"}
+    pipeline.run_until("12 04:00")
+    pipeline.failing.clear()
+    (letter,) = (await pipeline.call("dead-letters"))["dead_letters"]
+    await pipeline.call(f"executions/{letter['execution_id']}/replay", {})
+    await pipeline.call(
+        "jobs/default/load/backfill", {"from": "2027-03-09", "until": "2027-03-10", "which": "all"}
+    )
+    assert pipeline.done == ["extract/11", "load/11", "load/09"]
+
+
+async def test_every_fire_time_since_the_previous_one_can_be_required(pipeline):
+    await pipeline.add("hourly", "0 * * * *", "run.scheduled_time.substring(8, 13)")
+    await pipeline.add(
+        "daily", "30 0 * * *", dependencies={"depends_on": ["hourly"], "every_fire_time": True}
+    )
+    pipeline.failing = {"hourly/11T05"}
+    pipeline.run_until("13 01:00")
+    assert await pipeline.outstanding() == ["hourly/11", "daily/12"]
+    assert len(pipeline.view._state.work.records) < 10
+    pipeline.failing.clear()
+    await pipeline.repair("hourly", downstream=True)
+    assert pipeline.done == ["hourly/11T05", "daily/12"]
+
+
+@pytest.mark.parametrize("limit", ["1h", "9d"])
+async def test_a_job_can_wait_for_its_own_previous_fire_time(pipeline, limit):
+    await pipeline.add(
+        "sum", "0 2 * * *", dependencies={"wait_for_previous": True, "timeout": limit}
+    )
+    pipeline.failing = {"sum/12"}
+    pipeline.run_until("15 09:00")
+    assert pipeline.done == ["sum/11"]
+    pipeline.failing.clear()
+    await pipeline.repair("sum")
+    pipeline.run_until("16 09:00")
+    assert pipeline.done == [f"sum/{day}" for day in range(12, 17)]
+
+
+async def test_a_dependent_reads_the_outputs_of_its_own_upstream_work(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+    await pipeline.add(
+        "load",
+        "0 3 * * *",
+        "run.upstream.extract.outputs.file",
+        dependencies=["extract"],
+        missed_run_policy="ignore",
+    )
+    pipeline.failing = {"extract/11"}
+    pipeline.run_until("12 02:30")
+    pipeline.down_until("12 09:00")
+    pipeline.run_until("17 09:00")
+    await pipeline.call("jobs/default/load/trigger", {})
+    assert pipeline.done[-2:] == ["load/extract_17"] * 2
+    pipeline.failing.clear()
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == ["extract/11", "load/extract_11", "load/extract_12"]
+
+
+async def test_outputs_of_a_job_that_is_no_dependency_are_refused(pipeline):
+    with pytest.raises(AssertionError, match="do not include other"):
+        await pipeline.add("load", "0 3 * * *", "run.upstream.other.outputs.file")
