@@ -52,7 +52,8 @@ def render(console: Console) -> None:
         if st.button("Open run", icon=":material/receipt_long:", key="open_execution"):
             console.go("execution", id=identity)
     unchanged = console.client.jobs.replay_execution(job["id"], identity, dry_run=True)
-    usual: dict[str, Any] = {**(unchanged["request"] or {}), "timeout": job["timeout"]}
+    current: Mapping[str, Any] = unchanged["request"] or {}
+    usual = {**current, "timeout": job["timeout"]}
     # A form that outlived an edit of the job would send the old values as changes.
     target = job.get("webhook"), job.get("dispatch"), job["timeout"]
     form = f"{identity}_{hash(str(target))}"
