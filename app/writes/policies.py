@@ -127,6 +127,7 @@ class Policies:
                     "job's own runs; make both jobs steps of a workflow, or declare an input"
                 )
                 add_warning("job", (spec.namespace, spec.name), field, message)
+            _warn_about_sql_scripts(spec)
             if spec.is_workflow:
                 for problem in workflow_warnings(spec, find):
                     warn(spec, problem)
@@ -247,6 +248,23 @@ def warn(workflow: JobSpec, problem: Problem) -> None:
     """Add a built-in warning about a workflow to the response. It belongs to no policy."""
     message = f"{workflow.name}: {problem.reason}; {problem.hint}"
     add_warning("workflow", (workflow.namespace, workflow.name), problem.field, message)
+
+
+def _warn_about_sql_scripts(spec: JobSpec) -> None:
+    """Warn about SQL with several statements. Only the server can tell for certain."""
+    for step, part in (spec.steps or {"": spec}).items():
+        if part.target is None or part.protocol != "sql":
+            continue
+        from engine.model.expressions.placeholders import has_several_statements  # rarely needed
+
+        if has_several_statements(part.target.options["statement"]):
+            message = (
+                f"{spec.name}{step and f', step {step}'}: the database will reject several SQL "
+                "statements at once; put them in a procedure and CALL it, or on PostgreSQL in "
+                "DO $$ BEGIN ... END $$"
+            )
+            field = f"nodes.{step}" if step else "dispatch.sql.statement"
+            add_warning("job", (spec.namespace, spec.name), field, message)
 
 
 def add_warning(kind: str, subject: tuple[str, str], field: str, message: str) -> None:

@@ -7,7 +7,7 @@ literals, quoted identifiers and comments.
 from __future__ import annotations
 
 import re
-from collections.abc import Container
+from collections.abc import Container, Iterator
 from typing import Final, NamedTuple
 
 NAME: Final = r"[A-Za-z_][A-Za-z0-9_]*"
@@ -85,6 +85,27 @@ def first_keyword(statement: str) -> str:
     return match["word"].upper() if match else ""
 
 
+def has_several_statements(text: str) -> bool:
+    """Return whether both databases would read SQL text as more than one statement.
+
+    >>> has_several_statements("BEGIN; DELETE FROM t; COMMIT;")
+    True
+    >>> single = ["SELECT ';'; -- a", "DO $$ BEGIN a; END $$", "BEGIN NOT ATOMIC DO 1; END"]
+    >>> any(map(has_several_statements, single))
+    False
+    """
+    for tokens in (_POSTGRESQL, _MYSQL):
+        pieces, position = [], 0
+        for match, end in _tokens_in(text, tokens):
+            pieces.append(text[position : match.start()])
+            position = end
+        code = " ".join([*pieces, text[position:]]).strip("; \t\r\n")
+        # A compound statement or a rule has semicolons of its own.
+        if ";" not in code or re.search(r"(?i);\s*END\b|\bRULE\b", code):
+            return False
+    return True
+
+
 def _join_with_markers(pieces: list[str], marks: list[str]) -> str:
     return "".join(f"{mark}{piece}" for mark, piece in zip(["", *marks], pieces, strict=True))
 
@@ -94,7 +115,18 @@ def _split_at_parameters(
 ) -> tuple[list[str], list[str]]:
     """Return the SQL fragments around a statement's parameters, and the parameters' names."""
     pieces, names = [], []
-    since = position = 0
+    since = 0
+    for match, end in _tokens_in(statement, tokens):
+        if (name := match["name"]) and name in parameters:
+            pieces.append(statement[since : match.start()])
+            names.append(name)
+            since = end
+    return [*pieces, statement[since:]], names
+
+
+def _tokens_in(statement: str, tokens: re.Pattern[str]) -> Iterator[tuple[re.Match[str], int]]:
+    """Yield the start of each quotation, comment and parameter, with the position of its end."""
+    position = 0
     while match := tokens.search(statement, position):
         position = match.end()
         if match["comment"]:
@@ -102,11 +134,7 @@ def _split_at_parameters(
         elif quote := match["quote"]:
             end = statement.find(quote, position)
             position = end + len(quote) if end >= 0 else len(statement)
-        elif (name := match["name"]) and name in parameters:
-            pieces.append(statement[since : match.start()])
-            names.append(name)
-            since = position
-    return [*pieces, statement[since:]], names
+        yield match, position
 
 
 def _after_comment(statement: str, position: int, *, nests: bool) -> int:
