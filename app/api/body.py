@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -39,6 +40,7 @@ DEFAULT_CLIENT_TYPES: Final = frozenset(
 """Content types that clients such as `curl -d` send by default. They are treated as JSON."""
 _DUPLICATE_KEY_CHECK_MAX: Final = 1 << 20
 """Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
+_LONG_INTEGER: Final = re.compile(rb"[:,\[]\s*(-?\d{19,308})\s*(?=[,\]}])")
 _HINT: Final = "application/json or application/yaml"
 _BODY_LIMITS: Final[dict[Callable[..., Any], Limit]] = {}
 """The limits that routes declare, by handler function."""
@@ -234,7 +236,18 @@ async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
     for name in body:
         if name not in allowed:
             raise invalid(name[:60], "is not a known field", one_of(name, [*allowed]))
+    if "inputs" in body:
+        await warn_about_long_integers(request, "job", "inputs")
     return body
+
+
+async def warn_about_long_integers(request: Request, kind: str, field: str) -> None:
+    """Add a warning to the response if parsing the JSON body has rounded an integer."""
+    from engine.model.events.event import loses_digits  # not needed at startup
+
+    if any(loses_digits(int(digits)) for digits in _LONG_INTEGER.findall(await body_of(request))):
+        message = "integers beyond 64 bits are rounded; send them as strings to keep their digits"
+        add_warning(kind, ("", ""), field, message)
 
 
 async def read_model(request: Request, model: type[M]) -> M:

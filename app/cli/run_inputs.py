@@ -20,6 +20,8 @@ def inputs_of(
 
     >>> inputs_of(["n=3", "v=3.10", "id=84512e3", "x=NaN", "all=[1]", "db.port=5"], dict)
     {'n': 3, 'v': '3.10', 'id': '84512e3', 'x': 'NaN', 'all': [1], 'db': {'port': 5}}
+    >>> inputs_of(["v=89490200001234567890"], dict)
+    {'v': '89490200001234567890'}
     """
     if not assignments:
         return {}
@@ -73,5 +75,7 @@ def _is_text(text: str, declared: Mapping[str, Any]) -> bool:
         return True
     if isinstance(value, float) and not math.isfinite(value):
         return True
+    if type(value) is int and not -(2**63) <= value < 2**64:
+        value = float(text)  # as the node would read it
     is_respelled = type(value) in (int, float) and str(value) != text
     return is_respelled and type(declared.get("default")) not in (int, float)

@@ -8,6 +8,7 @@ declares the level that it needs.
 
 from __future__ import annotations
 
+import re
 from operator import attrgetter
 from typing import Final
 
@@ -123,6 +124,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "expressions that every run evaluates"))
     if (spec.has_expressions or spec.is_workflow) and b"run.work_id" in msgspec.json.encode(spec):
         requirements.append((6, "run.work_id in an expression"))
+    if _calls_date_functions(spec):
+        requirements.append((6, "the functions add_days and format_date"))
     if any(part.webhook.whole_response is not None for part in spec.parts):
         requirements.append((6, "webhook.whole_response of a job"))
     if spec.dependencies and (options := spec.dependencies.options):
@@ -149,6 +152,15 @@ def _has_computed_credential(spec: JobSpec) -> bool:
     from engine.model.targets.shell_command import holds_secret  # few jobs get here
 
     return any(holds_secret(name, str(value)) for name, value in env.items())
+
+
+def _calls_date_functions(spec: JobSpec) -> bool:
+    if not (spec.has_expressions or spec.is_workflow or spec.inputs or spec.success_condition):
+        return False
+    from engine.model.runs.inputs import job_expressions  # few jobs get here
+
+    expressions = [*job_expressions(spec), *(part.success_condition for part in spec.parts)]
+    return any(re.search(r"\b(add_days|format_date)\s*\(", text) for text in expressions)
 
 
 def _checks_reported_values(spec: JobSpec) -> bool:

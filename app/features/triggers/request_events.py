@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Final
 
 from starlette.requests import Request
 
-from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
+from app.api.body import (
+    YAML_TYPES,
+    body_of,
+    content_type,
+    read_json,
+    text_of,
+    warn_about_body,
+    warn_about_long_integers,
+)
 from app.api.deps import node_services
 from app.features.triggers.writes import EventWrites
-from app.writes.policies import add_warning
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -22,12 +27,9 @@ from engine.model.events.event import (
     STRUCTURED,
     Event,
     event_of,
-    loses_digits,
 )
 from engine.model.events.incoming import cloud_events, events_in
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
-
-_LONG_INTEGER: Final = re.compile(rb"[:,\[]\s*(-?\d{19,308})\s*(?=[,\]}])")
 
 
 async def request_events(
@@ -65,9 +67,7 @@ async def request_events(
         )
     if problems:
         raise InvalidDocument(problems)
-    if any(loses_digits(int(digits)) for digits in _LONG_INTEGER.findall(await body_of(request))):
-        message = "integers beyond 64 bits are rounded; send them as strings to keep their digits"
-        add_warning("event", ("", ""), "data", message)
+    await warn_about_long_integers(request, "event", "data")
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
         for event in events:
             event.setdefault(TRACEPARENT, caller)

@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from functools import cache, lru_cache
+from itertools import product
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -18,6 +19,7 @@ from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
 from engine.core.extras import OLDER_PYTHON_ADVICE, UNAVAILABLE
 from engine.model.expressions.compatibility import with_event_defaults
+from engine.model.expressions.dates import add_days, format_date
 from engine.model.expressions.errors import (
     CelUnavailable,
     ExpressionError,
@@ -91,10 +93,18 @@ def _env(names: tuple[str, ...]) -> Env:
         raise CelUnavailable.of(reason, OLDER_PYTHON_ADVICE) from None
 
     untyped = cel.Overload(_UNTYPED, cel.Type.DYN, [cel.Type.DYN], is_member=True)
+    functions = [cel.FunctionDecl(_UNTYPED, [untyped])]
+    text, numbers = cel.Type.STRING, [cel.Type.INT, cel.Type.DOUBLE]
+    for function, second_types in ((add_days, numbers), (format_date, [text])):
+        overloads = [
+            cel.Overload(f"{function.__name__}_{number}", text, types, impl=function)
+            for number, types in enumerate(product([text, cel.Type.TIMESTAMP], second_types))
+        ]
+        functions.append(cel.FunctionDecl(function.__name__, overloads))
     return cel.NewEnv(
         variables=dict.fromkeys(names, cel.Type.DYN),
         extensions=[ext_strings.ExtStrings()],
-        functions=[cel.FunctionDecl(_UNTYPED, [untyped])],
+        functions=functions,
     )
 
 

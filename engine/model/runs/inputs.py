@@ -67,17 +67,18 @@ def takes_values(spec: JobSpec) -> bool:
 
 def variables_read(spec: JobSpec) -> set[str]:
     """Return the variables that a job's request, steps or input defaults refer to."""
-    return {name for expression in _expressions(spec) for name in variable_names(expression)}
+    return {name for expression in job_expressions(spec) for name in variable_names(expression)}
 
 
 def run_values_read(spec: JobSpec, *, in_defaults: bool = True) -> set[tuple[Any, ...]]:
     """Return the paths below `run` that a job's expressions refer to, such as `("date",)`."""
-    expressions = _expressions(spec, in_defaults=in_defaults)
+    expressions = job_expressions(spec, in_defaults=in_defaults)
     paths = (path for text in expressions if "run" in text for path in referenced_paths(text))
     return {tuple(path[1:]) for path in paths if path[0] == "run" and path[1:]}
 
 
-def _expressions(spec: JobSpec, *, in_defaults: bool = True) -> list[str]:
+def job_expressions(spec: JobSpec, *, in_defaults: bool = True) -> list[str]:
+    """Return the expressions in a job's request, steps and input defaults."""
     defaults = texts_in([declared.default for declared in spec.inputs if in_defaults])
     expressions = [found for _, text in defaults for found in expressions_in(text)]
     for field, text in _texts(spec):

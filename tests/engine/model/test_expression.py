@@ -144,3 +144,34 @@ def test_an_expression_copies_only_the_values_that_it_refers_to(text, value):
     output = {"day": "mon", "ids": range(200_000), "names": {"k": "ab", "j": "c"}}
     steps = {"a": {"output": output | {"ids": list(output["ids"])}}}
     assert evaluate(text, {"steps": steps, "item": "k", "index": 5}) == value
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("add_days(inputs.day, inputs.n)", "2026-02-03"),
+        ("format_date(add_days('2028-03-01', -1), '%Y%m%d')", "20280229"),
+        ("add_days('2026-12-31T23:30:00.5-05:00', 1.0)", "2027-01-01T23:30:00.5-05:00"),
+        ("add_days(timestamp('2026-12-31T06:00:00Z'), 1)", "2027-01-01T06:00:00Z"),
+        ("format_date('2027-01-01T00:30:00+09:00', '%G-W%V %H:%M %%')", "2026-W53 00:30 %"),
+    ],
+)
+def test_date_functions(text, expected):
+    check(text)
+    assert evaluate(text, CONTEXT) == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("add_days('2026-02-30', 1)", "add_days needs a date such as"),
+        ("add_days('31.1.2026', 1)", "add_days needs a date such as"),
+        ("add_days(inputs.day, 1.5)", "add_days needs a whole number of days, not 1.5$"),
+        ("add_days(inputs.day, 99999999999)", "add_days gives a date outside"),
+        ("format_date(inputs.day, '%s')", "format_date has no '%s'; use %Y"),
+        ("format_date(inputs.day, 'yyyyMMdd')", "format_date needs a format such as"),
+    ],
+)
+def test_date_functions_explain_their_errors(text, message):
+    with pytest.raises(ExpressionError, match=f"['\"]: {message}"):
+        evaluate(text, CONTEXT)

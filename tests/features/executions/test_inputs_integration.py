@@ -11,6 +11,7 @@ from pathlib import Path
 import httpx
 import pytest
 
+from app.cli.run_inputs import inputs_of
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.receiver import receiver
 from tests.kit.workers import WorkerProcess
@@ -322,3 +323,14 @@ def test_another_leader_repeats_a_run_with_its_sensitive_input(tmp_path):
         rerun(nodes.leader(), first)
         assert bodies(received) == [SECRET] * 2
         assert_unreadable(follower, tmp_path)
+
+
+@pytest.mark.parametrize("declared", [{}, {"default": "none"}, {"type": "integer"}])
+def test_a_long_integer_and_a_computed_date_arrive_exactly(node, declared):
+    name, digits = "-".join(["long", *declared]), "89490200001234567890"
+    path = "${{inputs.v}}/${{format_date(add_days('2027-01-01',-1),'%Y%m%d')}}"
+    with receiver(ECHO) as (host, seen):
+        inputs = [{"name": "v"} | declared] if declared else []
+        job = create(node, name, webhook=webhook(host, path), inputs=inputs)
+        post(node, f"jobs/{job['id']}/trigger", inputs=inputs_of([f"v={digits}"], lambda: job))
+        assert f"/{digits}/20261231" in str(wait_for(lambda: seen))
