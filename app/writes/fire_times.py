@@ -5,16 +5,15 @@ They are computed before the command is proposed, from the current state and the
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning
-from engine.core.clock import MINUTE_US
+from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.federation.turns import ASSIGNED_TO
-from engine.model.calendar import Calendar
 from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import AfterLastRun, Job, JobSpec
 from engine.model.runs.reason import Reason
@@ -23,11 +22,18 @@ from engine.model.validation.reader import one_of
 from engine.raft.store import Store
 from engine.scheduler.planner import skip_through
 from engine.state.messages.executions import Skip
-from engine.timing.parse import schedule_of
+from engine.timing.closures import Closures
+from engine.timing.parse import is_reboot, schedule_of
 from engine.timing.schedule import Once
 
 REQUEST_DELAY_US_MAX: Final = MINUTE_US
 """A new one-time job still runs this long after its time, because a request can be delayed."""
+
+_NAMED_MAX: Final = 10
+_MISSED: Final = "runs that move into the past are recorded as missed, so backfill them"
+_LATE: Final = "runs that move into the past are due at once"
+_KEPT: Final = "runs that already took place early are not repeated"
+_MOVED: Final = "the next run changes"
 
 
 class FireTimes:
@@ -111,19 +117,36 @@ class FireTimes:
             return None
         return schedule.last_before(self._store.now_us() + 1)
 
-    def recompute_for_calendar(
-        self, observers: Iterable[Job], calendar: Calendar
-    ) -> tuple[tuple[str, int, Instant | None], ...]:
-        """Return (ID, schedule version, next fire time) per job, using the updated calendar."""
-        view, now, closures = self._store.view, self._store.now_us(), calendar.closures
-        return tuple(
-            (
-                job.id,
-                job.generation,
-                view.fires_of(job.spec, job.id, closures).next_after(now) if job.enabled else None,
-            )
-            for job in observers
-        )
+    def calendar_handover(
+        self, job: Job, spec: JobSpec, closures: Closures | None = None
+    ) -> Handover | None:
+        """Return how a job moves to new closures, or to a spec that has another calendar or rule.
+
+        Return None for other edits, for jobs that regions share, and for fire times that depend on
+        a ping or a restart.
+        """
+        view = self._store.view
+        is_changed = closures is not None or not job.spec.has_same_fire_times(spec)
+        if not (is_changed and job.spec.timing == spec.timing):
+            return None
+        is_shared = spec.region_config or view.locator.other_runners(job)
+        is_relative = is_reboot(spec.schedule) or period_of(spec, spec.fires(job.id, None))
+        if is_shared or is_relative or not self._level.rules.hands_over_calendar_edits:
+            return None
+        return view.calendar_handover(job, spec, self._store.now_us(), closures)
+
+    def warn_about_handovers(self, handovers: Iterable[tuple[Job, Handover]]) -> None:
+        """Name the jobs whose runs a change of calendar affects, in one warning for each effect."""
+        names: dict[str, list[str]] = {effect: [] for effect in (_MISSED, _LATE, _KEPT, _MOVED)}
+        now = self._store.now_us()
+        for job, handover in handovers:
+            for effect, fire_us in _effects(job, handover, now) if job.enabled else ():
+                names[effect].append(f"{job.namespace}/{job.name} ({rfc3339(fire_us) or 'never'})")
+        for effect, jobs in names.items():
+            if jobs:
+                rest = f" and {len(jobs) - _NAMED_MAX} more" if len(jobs) > _NAMED_MAX else ""
+                message = f"{effect}: {', '.join(jobs[:_NAMED_MAX])}{rest}"
+                add_warning("job", (effect, jobs[0]), "calendar", message)
 
     def due(self, job: Job, cause: str) -> Skip | None:
         """Return a record that skips a job's due, unprocessed fire times when the job is edited."""
@@ -145,3 +168,16 @@ class FireTimes:
             reason,
             Reason.OTHER_REGION if regions else Reason.SUPERSEDED,
         )
+
+
+def _effects(job: Job, handover: Handover, now: Instant) -> Iterator[tuple[str, Instant | None]]:
+    """Yield what a change of calendar does to a job, each with the fire time that it concerns."""
+    next_us, missed = handover.next_us, [fire for fire, _ in handover.missed]
+    if missed:
+        yield _MISSED, missed[0]
+    if next_us != handover.pending_us:
+        yield _LATE if next_us is not None and next_us <= now else _MOVED, next_us
+    pins = {*(handover.pinned or ())} - {*job.pinned}
+    early = {fire for original, fire in pins if fire and original > now}
+    if early := early - {next_us, *missed}:
+        yield _KEPT, min(early)

@@ -212,6 +212,9 @@ class Jobs:
                 ping_key=self._ping_key(spec, present.spec, shared),
                 review=review,
             )
+            if enabled and (handover := self._fires.calendar_handover(present, spec)):
+                self._fires.warn_about_handovers([(present, handover)])
+                return structs.replace(command, handover=handover, superseded=None)
             return self._as_move(command, present) if is_move else command
 
         if dry_run:

@@ -279,6 +279,12 @@ class CalendarSchedule:
                 total += sum(self.schedule.next_after(fire - 1) != fire for fire in moved)
         return total
 
+    def time_of(self, original: Instant) -> Instant | None:
+        """Return when a time of the inner schedule fires, or None if it is skipped."""
+        if self.rule is not ClosedRule.SKIP:
+            return self._final_position(original)
+        return None if closed_at(self.closures, self.zone, original) else original
+
     def original_time(self, fire: Instant) -> Instant:
         """Return the time that a fire time was moved from: of several, the nearest."""
         if self.rule is ClosedRule.SKIP or self.schedule.next_after(fire - 1) == fire:

@@ -100,17 +100,17 @@ class AlternatingSchedule:
         """Return the first fire time strictly after `instant`, or None if there is none."""
         old = self.move.old
         fire = old.last_before(instant + 1) or old.next_after(instant)
-        while fire is not None and self._time_of(fire) <= instant:
+        while fire is not None and self.time_of(fire) <= instant:
             fire = old.next_after(fire)
-        return None if fire is None else self._time_of(fire)
+        return None if fire is None else self.time_of(fire)
 
     def last_before(self, instant: Instant) -> Instant | None:
         """Return the last fire time strictly before `instant`, or None if there is none."""
         old = self.move.old
         fire = old.next_after(instant - 1) or old.last_before(instant)
-        while fire is not None and self._time_of(fire) >= instant:
+        while fire is not None and self.time_of(fire) >= instant:
             fire = old.last_before(fire)
-        return None if fire is None else self._time_of(fire)
+        return None if fire is None else self.time_of(fire)
 
     def between(self, start: Instant, end: Instant, limit: int = BETWEEN_MAX) -> list[Instant]:
         """Return the earliest `limit` fire times t with start < t <= end, ascending."""
@@ -131,15 +131,16 @@ class AlternatingSchedule:
         """Return the time that a fire time has in the old schedule."""
         old = self.move.old
         nearest = old.last_before(fire + 1) if self.move.is_later else old.next_after(fire - 1)
-        return nearest if nearest is not None and self._time_of(nearest) == fire else fire
+        return nearest if nearest is not None and self.time_of(nearest) == fire else fire
 
     def _lead(self, instant: Instant) -> int:
         """Return by how many fire times this schedule is ahead of the old one: 1, 0 or -1."""
         last, following = self.move.old.last_before(instant + 1), self.move.old.next_after(instant)
-        is_ahead = following is not None and self._time_of(following) <= instant
-        return is_ahead - (last is not None and self._time_of(last) > instant)
+        is_ahead = following is not None and self.time_of(following) <= instant
+        return is_ahead - (last is not None and self.time_of(last) > instant)
 
-    def _time_of(self, fire: Instant) -> Instant:
+    def time_of(self, fire: Instant) -> Instant:
+        """Return when a fire time of the old schedule fires."""
         return (self.move.counterpart(fire) if self.is_moved(fire) else None) or fire
 
 

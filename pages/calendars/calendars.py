@@ -8,6 +8,7 @@ import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
+from app.client.policy_warnings import collect_warnings, format_warning
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import resource_key, subject_key
@@ -241,11 +242,14 @@ def _fields(
 
 def _preview(console: Console, document: types.CalendarRequest) -> None:
     try:
-        preview = console.client.calendars.create(document, dry_run=True)
+        with collect_warnings() as effects:
+            preview = console.client.calendars.create(document, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
     _warnings(preview)
+    for effect in effects:
+        st.warning(plain(format_warning(effect)), icon=":material/warning:")
     coming = [closure for closure in preview["closed"] if closure["to"] >= _today()][:8]
     lines = [f"- {closure['from']} {plain(closure['label'])}" for closure in coming]
     st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")

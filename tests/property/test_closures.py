@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, date, datetime, time, timedelta
-from zoneinfo import ZoneInfo
 
 import pytest
 from hypothesis import assume, given
@@ -12,14 +10,14 @@ from hypothesis import strategies as st
 
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures, closed_at
 from engine.timing.parse import parse_schedule
-from engine.timing.schedule import BoundedSchedule, Once, Schedule, Span
+from engine.timing.schedule import BoundedSchedule, Once, Schedule
 from engine.timing.zones import find_zone
+from tests.kit.calendars import ReferenceCalendar
 
 SECOND_US = 1_000_000
 HOUR_US = 3600 * SECOND_US
 DAY_US = 24 * HOUR_US
 AROUND_US = 40 * DAY_US  # more than any generated closure can move a fire time
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 ZONES = (
     # Zones with a gap at midnight, a repeated first hour, a skipped last hour, a fall back across
     # midnight, and a skipped day.
@@ -78,62 +76,6 @@ def observed(
     if draw(st.integers(0, 9)) == 0:
         schedule = BoundedSchedule(schedule, ((now - 3 * DAY_US, now + 2 * DAY_US),))
     return CalendarSchedule(schedule, draw(closures_near(now)), draw(rules), zone), now
-
-
-class ReferenceCalendar:
-    """A reference model that uses `zoneinfo` and moves one fire time a day at a time."""
-
-    def __init__(self, observing: CalendarSchedule):
-        self.closures = observing.closures
-        self.rule = observing.rule
-        self.info = ZoneInfo(observing.zone.name)
-
-    def local(self, instant: int) -> datetime:
-        return (EPOCH + timedelta(microseconds=instant)).astimezone(self.info).replace(tzinfo=None)
-
-    def closes(self, day: date) -> bool:
-        number = (day - EPOCH.date()).days
-        if number in self.closures.open_days:
-            return False
-        is_listed = any(first <= number <= last for first, last in self.closures.days)
-        return is_listed or day.isoweekday() % 7 in self.closures.weekend
-
-    def span(self, instant: int) -> Span | None:
-        return next((span for span in self.closures.spans if span[0] <= instant < span[1]), None)
-
-    def exists(self, day: date) -> bool:
-        noon = datetime.combine(day, time(12))
-        return self.local(self.instant(noon)).date() == day
-
-    def instant(self, wall: datetime) -> int:
-        instant_us = (wall.replace(tzinfo=self.info) - EPOCH) // timedelta(microseconds=1)
-        if self.local(instant_us) == wall:
-            return instant_us
-        # The time does not exist. `zoneinfo` uses the offset before the gap, so search back for the
-        # end of the gap.
-        instant_us -= instant_us % (60 * SECOND_US)
-        while self.local(instant_us - 60 * SECOND_US) > wall:
-            instant_us -= 60 * SECOND_US
-        return instant_us
-
-    def moved(self, instant: int) -> int | None:
-        for _ in range(1000):
-            wall = self.local(instant)
-            if self.closes(wall.date()):
-                if self.rule is ClosedRule.SKIP:
-                    return None
-                step = timedelta(days=1 if self.rule is ClosedRule.NEXT else -1)
-                day = wall.date() + step
-                while self.closes(day) or not self.exists(day):
-                    day += step
-                instant = self.instant(datetime.combine(day, wall.time()))
-            elif span := self.span(instant):
-                if self.rule is ClosedRule.SKIP:
-                    return None
-                instant = span[1] if self.rule is ClosedRule.NEXT else span[0] - SECOND_US
-            else:
-                return instant
-        raise AssertionError("is never free")
 
 
 def reference_fires(observing: CalendarSchedule, start: int, end: int) -> list[int]:

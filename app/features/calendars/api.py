@@ -79,9 +79,14 @@ async def list_countries(request: Request) -> Reply[Countries]:
 async def create_calendar(
     request: Request, key: Key, dry_run: bool = False
 ) -> Reply[BusinessCalendar]:
-    """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
+    """Create a business calendar. With `dry_run`, only show its closed periods (200).
+
+    The dry run of an existing calendar also warns about the jobs that saving it would affect.
+    """
     calendar = await _parse_and_resolve(request, await read_object(request))
     if dry_run:
+        writes = services_of(request).gate.writer(CalendarWrites)
+        await run_in_threadpool(writes.plan, calendar, actor_of(request))
         return answer(await _calendar_response(services_of(request), calendar))
     saved = await _save(request, calendar, 0, key)
     return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})

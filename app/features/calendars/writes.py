@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from app.writes.gate import Gate
+from app.writes.references import is_visible
 from engine.model.calendar import Calendar
 from engine.state.messages.calendars import DeleteCalendar, SaveCalendar
 
@@ -15,6 +16,7 @@ class CalendarWrites:
         self._view = gate.view
         self._fires = gate.fires
         self._level = gate.level
+        self._now_us = gate.store.now_us
 
     async def save(
         self, calendar: Calendar, *, if_version: int | None, actor: str, request_id: str
@@ -24,20 +26,32 @@ class CalendarWrites:
         Raises:
             Refused: the stored version is not the expected one, or there are too many calendars.
         """
+        await self._proposer.decide(
+            lambda: self.plan(calendar, actor, if_version), actor, request_id
+        )
 
-        def save() -> SaveCalendar:
-            observers = [job for job in self._view.jobs() if job.spec.calendar == calendar.name]
-            reason = f"calendar {calendar.name} by {actor}"
-            due = (self._fires.due(job, reason) for job in observers)
-            return SaveCalendar(
-                calendar=calendar,
-                if_version=if_version,
-                moved=self._fires.recompute_for_calendar(observers, calendar),
-                superseded=tuple(skip for skip in due if skip is not None),
-                is_exact=self._level.rules.edits_decide_due_fires,
-            )
-
-        await self._proposer.decide(save, actor, request_id)
+    def plan(self, calendar: Calendar, actor: str, if_version: int | None = None) -> SaveCalendar:
+        """Return the command that saves a calendar, and warn about the jobs that it affects."""
+        closures, moved, handovers, superseded = calendar.closures, [], [], []
+        for job in self._view.jobs():
+            if job.spec.calendar != calendar.name:
+                continue
+            if handover := self._fires.calendar_handover(job, job.spec, closures):
+                handovers.append((job, handover))
+                next_us = handover.next_us
+            else:
+                next_us = self._view.fires_of(job.spec, job.id, closures).next_after(self._now_us())
+                superseded.append(self._fires.due(job, f"calendar {calendar.name} by {actor}"))
+            moved.append((job.id, job.generation, next_us if job.enabled else None))
+        self._fires.warn_about_handovers(pair for pair in handovers if is_visible(actor, pair[0]))
+        return SaveCalendar(
+            calendar=calendar,
+            if_version=if_version,
+            moved=tuple(moved),
+            superseded=tuple(filter(None, superseded)),
+            is_exact=self._level.rules.edits_decide_due_fires,
+            handovers=tuple((job.id, handover) for job, handover in handovers),
+        )
 
     async def delete(self, name: str, *, actor: str, request_id: str) -> None:
         """Delete a business calendar.

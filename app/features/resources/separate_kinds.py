@@ -54,8 +54,9 @@ async def plan_calendar(services: Services, fields: Document, actor: str) -> Cha
     year = to_datetime(services.clock.now_us()).year
     calendar = await run_in_threadpool(resolve, parsed, year - YEARS_BEHIND, year + YEARS_AHEAD)
     stored = services.view.calendar(calendar.name)
-    save = services.gate.writer(CalendarWrites).save
-    write = partial(save, calendar, if_version=None, actor=actor)
+    writes = services.gate.writer(CalendarWrites)
+    await run_in_threadpool(writes.plan, calendar, actor)  # warns about the affected jobs
+    write = partial(writes.save, calendar, if_version=None, actor=actor)
     return Change(_content(stored) if stored else None, _content(calendar), write)
 
 

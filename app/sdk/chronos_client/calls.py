@@ -598,7 +598,10 @@ class Calendars(Asking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
-        """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
+        """Create a business calendar. With `dry_run`, only show its closed periods (200).
+
+        The dry run of an existing calendar also warns about the jobs that saving it would affect.
+        """
         result: types.BusinessCalendar = self._asks(
             "POST",
             "/api/v1/calendars",

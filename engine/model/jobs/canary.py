@@ -55,15 +55,25 @@ class ScheduleSpan(Value, frozen=True, kw_only=True):
     trial: TimeTrial | None = None
 
 
+Pins = tuple[tuple[Instant, Instant | None], ...]
+"""Ascending original times, each with the fire time that it keeps, or None if it has none."""
+
+
 class Handover(Value, frozen=True, kw_only=True):
     """How a move replaces a job's pending fire time, and the past that the job then remembers.
 
     A command with a handover is refused if another fire time is pending.
+
+    Attributes:
+        pinned: after a change of calendar, the new `Job.pinned`.
+        missed: the fire times that this change moves into the past, with their original times.
     """
 
     pending_us: Instant | None
     next_us: Instant | None
     past: tuple[ScheduleSpan, ...]
+    pinned: Pins | None = None
+    missed: tuple[tuple[Instant, Instant], ...] = ()
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):

@@ -11,7 +11,7 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
-from engine.model.jobs.canary import ScheduleSpan
+from engine.model.jobs.canary import Pins, ScheduleSpan
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.jobs.region_config import RegionConfig
@@ -477,6 +477,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The keys of the recommendations that users dismissed."""
     past: tuple[ScheduleSpan, ...] = ()
     """The schedules before the latest trials and moves, until an edit replaces the schedule."""
+    pinned: Pins = ()
+    """The fire times that stay where they were decided, although the calendar has changed."""
     upgraded_from: EarlierRelease | None = None
     """The release that last ran the job. Where releases differ, the job keeps that behavior."""
     upgraded_version: int = 0

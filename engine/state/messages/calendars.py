@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from engine.core.ids import Instant, JobId
 from engine.model.calendar import Calendar
+from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import Document, Job
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
@@ -14,7 +15,7 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
     """Create or update a calendar. `if_version` works as in `SaveQuery`.
 
     `moved` lists each job that uses the calendar, with its id, its generation and its next fire
-    time under the new calendar. `superseded` applies to these jobs as in `UpdateJob`.
+    time under the new calendar. `superseded` and `handovers` apply as in `UpdateJob`.
     """
 
     ABOUT = "calendar.name"
@@ -29,6 +30,11 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
     moved: tuple[tuple[JobId, int, Instant | None], ...] = ()
     superseded: tuple[Skip, ...] = ()
     is_exact: bool = False
+    handovers: tuple[tuple[JobId, Handover], ...] = ()
+
+    def required_level(self) -> tuple[int, str]:
+        """Return the log format level that the command's fields need."""
+        return (6, "handovers to a calendar") if self.handovers else super().required_level()
 
 
 class DeleteCalendar(Command, frozen=True, kw_only=True):

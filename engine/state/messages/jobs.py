@@ -140,6 +140,8 @@ class UpdateJob(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
+        if self.handover and self.handover.pinned is not None:
+            return 6, "handovers to a calendar"
         if self.handover or (self.canary and self.canary.trial):
             return 5, "trials of another time"
         level = _level_of_write(self, is_shared=bool(self.generation))

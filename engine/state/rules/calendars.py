@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from msgspec import structs
 
 from engine.core import limits
-from engine.state.messages import Accepted, Rejected
+from engine.model.jobs.canary import Handover
+from engine.model.jobs.job import Job
+from engine.model.runs.reason import Reason
+from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.calendars import (
     CalendarDeleted,
     CalendarSaved,
     DeleteCalendar,
     SaveCalendar,
 )
+from engine.state.messages.executions import Skip
 from engine.state.rules.endings import (
     backfill_cancellation,
     reject_past_next_fire,
+    reject_stale_move,
     reject_undecided_fire,
     running_backfills,
+    skipped_fires,
     supersede,
 )
 from engine.state.rules.regions import restart_handoff
@@ -58,14 +65,11 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
     if stated != {job.id: job.generation for job in observers.values()}:
         message = "the jobs that observe it changed meanwhile"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
-    if command.is_exact:
-        skips = {skip.job_id: skip for skip in command.superseded}
-        for job_id, _, next_us in command.moved:
-            job = observers[job_id]
-            refusal = reject_undecided_fire(state, job, skips.get(job_id), context.at)
-            if refusal := refusal or reject_past_next_fire(next_us, context.at):
-                return refusal
+    if refusal := _reject_stale_fire_times(state, command, context):
+        return refusal
     saved = replace(calendar, version=version + 1, updated_at=context.at, updated_by=context.actor)
+    for job_id, handover in command.handovers:
+        observers[job_id] = structs.replace(observers[job_id], pinned=handover.pinned or ())
     moved = tuple(
         (structs.replace(observers[job_id], generation=generation + 1), next_us)
         for job_id, generation, next_us in command.moved
@@ -73,12 +77,39 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
     for skip in command.superseded:
         yield from supersede(state, skip)
     yield CalendarSaved(calendar=saved, moved=moved)
+    for job_id, handover in command.handovers:
+        yield from record_missed(state, state.jobs[job_id], handover)
     for job_id in observers:
         for backfill in running_backfills(state, job_id):
             yield backfill_cancellation(
                 backfill, f"calendar {calendar.name} was edited", context.at
             )
     return Accepted(value=saved.version)
+
+
+def _reject_stale_fire_times(
+    state: State, command: SaveCalendar, context: Context
+) -> Rejected | None:
+    skips, handovers = {skip.job_id: skip for skip in command.superseded}, dict(command.handovers)
+    for job_id, _, next_us in command.moved if command.is_exact else ():
+        job = state.jobs[job_id]
+        if job_id in handovers:
+            refusal = reject_stale_move(state, job, handovers[job_id])
+        else:
+            refusal = reject_undecided_fire(state, job, skips.get(job_id), context.at)
+            refusal = refusal or reject_past_next_fire(next_us, context.at)
+        if refusal:
+            return refusal
+    return None
+
+
+def record_missed(state: State, job: Job, handover: Handover | None) -> Iterator[Event]:
+    """Record the fire times that a change of calendar has moved into the past."""
+    reason = "missed: a change of calendar moved the run to a time that had passed"
+    for fire_us, original_us in handover.missed if handover else ():
+        skip = Skip(job.id, job.generation, fire_us, fire_us, 1, state.next_us.get(job.id), reason)
+        times = ((fire_us, original_us),)
+        yield skipped_fires(job, skip._replace(code=Reason.TOO_LATE, fire_times=times))
 
 
 @evolves(CalendarSaved)

@@ -6,7 +6,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
-from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule
+from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule, Pins
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import EarlierRelease, Job, JobSpec
 from engine.model.pause import ScopeKind
@@ -29,6 +29,7 @@ from engine.state.messages.jobs import (
 )
 from engine.state.pause_index import pauses_for, remove_pause
 from engine.state.referrers import index_steps, unindex_steps
+from engine.state.rules.calendars import record_missed
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
     reject_if_referenced,
@@ -263,6 +264,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         ping_key=ping_key,
         approved_by=job.approved_by if job.spec == command.spec else "",
         past=past,
+        pinned=_pins_after(job, command),
     )
     if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(command.spec):
         changed = structs.replace(changed, upgraded_from=EarlierRelease.V0_1_2)
@@ -283,6 +285,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     yield JobUpdated(
         job=changed, next_us=next_us, comment=command.comment, former=former, before=job
     )
+    yield from record_missed(state, changed, handover)
     yield from own_job(state, changed, job, context)
     if is_renamed:
         yield from follow_job(state, job, changed, context)
@@ -295,6 +298,13 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         for backfill in running_backfills(state, job.id):
             yield backfill_cancellation(backfill, "the schedule was edited", context.at)
     return Accepted(value=changed.version)
+
+
+def _pins_after(job: Job, command: UpdateJob) -> Pins:
+    """Return a job's pins after an edit. They end when its schedule is replaced."""
+    if command.handover and command.handover.pinned is not None:
+        return command.handover.pinned
+    return job.pinned if command.handover or job.spec.has_same_schedule(command.spec) else ()
 
 
 def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejected | None:

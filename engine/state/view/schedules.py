@@ -83,7 +83,7 @@ class ScheduleView(RegionView, RunView):
 
         If several times merged into it, this is the nearest, which may be the fire time itself.
         """
-        is_unmoved = job.spec.on_closed is ClosedRule.SKIP and not job.past
+        is_unmoved = job.spec.on_closed is ClosedRule.SKIP and not (job.past or job.pinned)
         if is_unmoved and job.id not in self._state.canaries:
             return fire_us
         from engine.timing.originals import original_time  # few jobs get here
@@ -106,10 +106,11 @@ class ScheduleView(RegionView, RunView):
             closures = self._closures_of(spec.calendar)
         state = self._state
         job = state.jobs.get(key)
-        if job and (job.past or key in state.canaries) and job.spec.has_same_schedule(spec):
+        is_moved = job and (job.past or job.pinned or key in state.canaries)
+        if job and is_moved and job.spec.has_same_schedule(spec):
             from engine.state.moved_fires import spliced_fires  # few jobs get here
 
-            schedule = spliced_fires(spec, key, closures, self._spans(key))
+            schedule = spliced_fires(spec, key, closures, self._spans(job), job.pinned)
         else:
             schedule = spec.fires(key, closures)
         ran = state.ran.get(key)
@@ -118,10 +119,10 @@ class ScheduleView(RegionView, RunView):
             return excluding_spans(schedule, ran)
         return schedule
 
-    def _spans(self, job_id: JobId) -> tuple[ScheduleSpan, ...]:
+    def _spans(self, job: Job) -> tuple[ScheduleSpan, ...]:
         """Return a job's past schedules, followed by its present schedule or trial."""
         with self._lock:
-            job, canary = self._state.jobs[job_id], self._state.canaries.get(job_id)
+            job, canary = self._state.jobs.get(job.id, job), self._state.canaries.get(job.id)
             old, trial = self._state.stable_version(job).spec, canary.rule.trial if canary else None
         tried = job.spec.schedule if trial else ""
         return *job.past, ScheduleSpan(schedule=old.schedule, tried=tried, trial=trial)
@@ -132,12 +133,35 @@ class ScheduleView(RegionView, RunView):
 
         pending_us = self.next_us(job_id)
         decided_us = now_us if pending_us is None else min(now_us, pending_us - 1)
-        closures = self._closures_of(spec.calendar)
-        past = ended_spans(spec, job_id, closures, self._spans(job_id), decided_us)
+        job, closures = self._state.jobs[job_id], self._closures_of(spec.calendar)
+        past = ended_spans(spec, job_id, closures, self._spans(job), decided_us, job.pinned)
         spans = *past, ScheduleSpan(schedule=spec.schedule)
-        fires = spliced_fires(spec, job_id, closures, spans)
+        fires = spliced_fires(spec, job_id, closures, spans, job.pinned)
         next_us = None if pending_us is None else fires.next_after(decided_us)
         return Handover(pending_us=pending_us, next_us=next_us, past=past)
+
+    def calendar_handover(
+        self, job: Job, spec: JobSpec, now_us: Instant, closures: Closures | None = None
+    ) -> Handover:
+        """Return how a job moves to the calendar of a spec, or to that calendar's new closures."""
+        from engine.state.calendar_edits import CalendarEdit
+
+        with self._lock:
+            state = self._state
+            pending_us, last = state.next_us.get(job.id), state.last_runs.get(job.id)
+            times = [
+                state.executions[key].scheduled_us for key in state.open_by_job.get(job.id, ())
+            ]
+        return CalendarEdit(
+            job=job,
+            spec=spec,
+            before=self._closures_of(job.spec.calendar) or Closures(),
+            after=closures or self._closures_of(spec.calendar) or Closures(),
+            spans=self._spans(job),
+            pending_us=pending_us,
+            latest_us=max([last.scheduled_us if last else 0, *times]),
+            now_us=now_us,
+        ).handover()
 
     def move_to(self, job: Job, schedule: str, *, is_later: bool) -> Move:
         """Return the move from a job's schedule to another, under the job's calendar."""

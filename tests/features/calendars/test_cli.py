@@ -7,3 +7,14 @@ def test_a_calendar_can_be_applied_as_it_was_shown(run: Run) -> None:
     run("calendars", "apply", "-f", "-", stdin="{name: office, weekend: [sun]}")
     shown = run("calendars", "get", "office", "-o", "yaml").output
     assert "office unchanged" in run("calendars", "apply", "-f", "-", stdin=shown).output
+
+
+def test_a_dry_run_and_a_save_name_the_affected_jobs(run: Run) -> None:
+    run("calendars", "apply", "-f", "-", stdin="{name: shop}")
+    job = "{name: sunday, schedule: '@weekly', calendar: shop, enabled: true, webhook: {url: 'http://127.0.0.1:9'}}"
+    run("apply", "-f", "-", stdin=job)
+    for options in (["--dry-run"], []):
+        result = run(
+            "calendars", "apply", "-f", "-", *options, stdin="{name: shop, weekend: [sun]}"
+        )
+        assert result.output.count("the next run changes: default/sunday (never)") == 1
