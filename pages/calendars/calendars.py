@@ -247,11 +247,11 @@ def _preview(console: Console, document: types.CalendarRequest) -> None:
     except ApiError as error:
         show_failure(error)
         return
+    preview["warnings"] = [*preview.get("warnings", ()), *map(format_warning, effects)]
     _warnings(preview)
-    for effect in effects:
-        st.warning(plain(format_warning(effect)), icon=":material/warning:")
-    coming = [closure for closure in preview["closed"] if closure["to"] >= _today()][:8]
-    lines = [f"- {closure['from']} {plain(closure['label'])}" for closure in coming]
+    coming = [(day["from"], day["label"]) for day in preview["closed"] if day["to"] >= _today()]
+    coming += [(day, "closed date") for day in preview["dates"] if day >= _today()]
+    lines = [f"- {day} {plain(label)}" for day, label in sorted(coming)[:8]]
     st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")
 
 

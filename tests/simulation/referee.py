@@ -287,8 +287,16 @@ class Referee:
         ensure(sorted(observers) == sorted(stated), f"{stated} move, {observers} observe")
         self.calendars[event.calendar.name] = event.calendar
         for job, next_us in event.moved:
-            self._must_be_decided(self.jobs[job.id], committed.at)
-            self._aims(job, next_us, committed.at)
+            self._hands_over(job, next_us, committed.at)
+
+    def _hands_over(self, job: Job, next_us: Instant | None, at: Instant) -> None:
+        """Check that a calendar edit leaves due fire times due, and repeats none."""
+        decided = min(at, self.due.get(job.id, at + 1) - 1)
+        if next_us is not None and next_us <= decided:  # it came due while the edit was proposed
+            is_new = next_us not in self.ran.get(job.id, ()) or not self.knows_when
+            ensure(is_new, f"{job.name} is to fire at {next_us} again")
+            decided = next_us - 1
+        self._aims(job, next_us, decided)
 
     def paused(self, event: JobsPaused | JobsResumed, _: Committed) -> None:
         if isinstance(event, JobsPaused):

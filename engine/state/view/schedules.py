@@ -148,6 +148,7 @@ class ScheduleView(RegionView, RunView):
 
         with self._lock:
             state = self._state
+            now_us = max(now_us, state.now)  # a claim may have come since the caller read the time
             pending_us, last = state.next_us.get(job.id), state.last_runs.get(job.id)
             times = [
                 state.executions[key].scheduled_us for key in state.open_by_job.get(job.id, ())
