@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from app.writes.dependency_warnings import dependency_warnings
 from app.writes.fire_times import FireTimes
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, warn
@@ -120,7 +121,7 @@ class Jobs:
                 self._policies.check_jobs(written)
                 self._check(written)
                 if not dry_run:
-                    self._warn_about_missing_jobs([new.spec for new in command.jobs])
+                    self._warn_about_other_jobs([new.spec for new in command.jobs])
             return command
 
         if dry_run:
@@ -187,7 +188,7 @@ class Jobs:
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
             if not dry_run:
-                self._warn_about_missing_jobs([spec])
+                self._warn_about_other_jobs([spec])
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
                 warn_about_selectors(self._view, present, renamed, actor)
@@ -356,15 +357,20 @@ class Jobs:
                 warn(spec, Problem(f"inputs.{name}", reason, hint))
         return spec, enabled
 
-    def _warn_about_missing_jobs(self, specs: Sequence[JobSpec]) -> None:
-        """Warn about workflow steps whose job neither exists nor is among `specs`.
+    def _warn_about_other_jobs(self, specs: Sequence[JobSpec]) -> None:
+        """Warn about surprising dependencies, and steps whose job is not stored or in `specs`.
 
         It is not an error, because a script may create the job after the workflow. Dry runs skip
         this check, because `apply` validates its documents one at a time.
         """
-        saved = {f"{spec.namespace}/{spec.name}" for spec in specs}
+        saved = {f"{spec.namespace}/{spec.name}": spec for spec in specs}
         for spec in specs:
-            for name in sorted(jobs_run_by(spec) - saved):
+            for name in spec.depends_on:
+                upstream = saved.get(name) or ((job := self._view.job(name)) and job.spec)
+                if upstream and upstream.namespace == spec.namespace:  # others may be hidden
+                    for problem in dependency_warnings(self._view, spec, upstream):
+                        warn(spec, problem)
+            for name in sorted(jobs_run_by(spec) - saved.keys()):
                 if self._view.job(name) is None:
                     reason = f"a step runs {name}, which does not exist"
                     warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))

@@ -69,9 +69,9 @@ def after_run(state: State, run: Execution, work: WorkRecord, *, is_injected: bo
 
 
 def _is_latest(state: State, last: LastRun, repeated: WorkRecord) -> bool:
-    """Return whether repeated work is as recent as its job's latest run or loss."""
+    """Return whether a repeat is of its job's latest run, or fails its latest loss again."""
     loss = loss_of(state, repeated.job_id)
-    is_failing = last.status is not Status.SUCCESS
+    is_failing = last.status is not Status.SUCCESS and repeated.outcome.is_loss
     return repeated.fire_us >= (loss.fire_us if loss and is_failing else last.scheduled_us)
 
 

@@ -121,7 +121,9 @@ def test_a_superseded_fire_time_is_reopened_if_it_was_not_yet_due(
     try:
         first = NOON if was_due else NOON + 60 * SECOND
         reason = "superseded: the job was disabled by ann came before it was decided"
-        skip = structs.replace(_skip(first, NOON + HOUR), reason=reason)
+        skip = structs.replace(
+            _skip(first, NOON + HOUR), reason=reason, reason_code=Reason.SUPERSEDED
+        )
         history.project(_entry(1, NOON + HOUR, skip))
         history.project(_set_back(2, NOON + HOUR + SECOND, NOON + 20 * SECOND))
         assert history.wait_for(2, 60)

@@ -173,6 +173,7 @@ class Sender:
         output: returns the recorded output or response of a run, with secrets already redacted.
         node_url: the URL of this node's API, for links when no other URL is configured.
         egress: provides network routes. The default uses the proxies of the environment.
+        outstanding: describes the work that some jobs still lack.
     """
 
     def __init__(
@@ -187,7 +188,9 @@ class Sender:
         node_url: str = "",
         egress: Egress | None = None,
         clock: Clock | None = None,
+        outstanding: Callable[[Collection[JobId]], list[str]] = lambda _: [],
     ):
+        self._outstanding = outstanding
         self._view = view
         self._keyring = keyring
         self._console = console
@@ -301,6 +304,8 @@ class Sender:
         joined = [names[job] for job in message.jobs if job in names]
         recovered = [name for job, name in names.items() if incident.recovered_us(job)][:JOBS_SHOWN]
         help_lines = [] if is_over else list(self._troubleshooting_lines(incident, run, answer))
+        if is_over and incident.kind in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE):
+            help_lines = _optional(self._outstanding, [*names][:JOBS_SHOWN]) or []
         lines = [
             printable(incident.cause)[:CAUSE_SHOWN],
             f"Newly affected: {', '.join(joined)}"

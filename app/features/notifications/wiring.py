@@ -13,6 +13,7 @@ from app.features.notifications.fallback import FallbackNotifier
 from app.features.notifications.jobs import notification_protocol
 from app.features.notifications.mentions import MentionNotifier
 from app.features.notifications.notifier import Notifier
+from app.features.notifications.outstanding_work import outstanding_lines
 from app.features.notifications.sending import Sender
 from app.features.tracing.wiring import trace_url
 from app.node.context import NodeContext
@@ -49,6 +50,7 @@ def sender(node: NodeContext) -> Sender:
         node.replication.queries.last_successes,
         partial(trace_url, node),
         output=partial(recorded_output, node.history, node.view),
+        outstanding=partial(outstanding_lines, node.history, node.view),
         egress=node.egress,
         clock=node.clock,
         node_url=node.config.server.http.url(),

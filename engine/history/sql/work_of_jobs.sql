@@ -18,6 +18,6 @@ SELECT {
 }::JSON
 FROM {work} JOIN periods USING (job_id)
 WHERE epoch_us(coalesce(last_fire_time, due_at)) >= since_us AND epoch_us(due_at) < until_us
-    AND ($with_steps OR kind <> 'step') AND ($outcomes IS NULL OR list_contains($outcomes, outcome))
+    AND ($with_steps OR kind <> 'step') AND ($outcomes IS NULL OR list_contains($outcomes::VARCHAR[], outcome))
 ORDER BY due_at DESC, raft_index DESC
 LIMIT $most

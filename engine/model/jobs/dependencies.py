@@ -99,6 +99,9 @@ def _read(reader: Reader, namespace: str) -> Dependencies:
         **{name: reader.flag(name, False) for name in OPTIONS},
     )
     needs_upstream = dependencies.wait_for_repair or dependencies.every_fire_time
+    needs_upstream |= (
+        dependencies.wait_for_previous and dependencies.condition is not Condition.ALL_SUCCESS
+    )
     if needs_upstream and not dependencies.depends_on:
         reader.add_problem(key, "is missing", _HINT)
     reader.close()

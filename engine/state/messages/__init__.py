@@ -156,7 +156,7 @@ class Committed:
     """The actor's pseudonym in the audit log. Empty if the entry has no salt."""
     watched: tuple[str, ...] = ()
     """Additional event types that the history records because a subscription wants them."""
-    records_work: bool = True
+    records_work: bool = dataclass_field(default=True, compare=False)
     """False while nodes of earlier releases write history rows without typed outcomes."""
     event_types: frozenset[type[Event]] = dataclass_field(init=False, repr=False, compare=False)
     """The types of `events`, so that a subscriber can skip an entry without reading each event."""

@@ -5,9 +5,10 @@ from __future__ import annotations
 from msgspec import UNSET
 
 from engine.core import limits
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import Deviation, first_context
-from engine.model.runs.execution import Execution, Trigger
+from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.released_reasons import released_reason
 from engine.state.messages import Accepted, Rejected
@@ -99,6 +100,16 @@ def _reject_start(state: State, job: Job, run: Execution) -> Rejected | None:
     return Rejected(code="CONFLICT", message=message, field=field, hint=hint)
 
 
+def _was_done(state: State, command: TriggerJob) -> bool:
+    """Return whether repeated work has succeeded. The state may know more than the proposer did."""
+    if (context := command.repeats) is None:
+        return False
+    if known := state.work.records.get(context.work):
+        return known.outcome is Outcome.SUCCEEDED
+    is_latest = state.last_runs.get(command.job_id) == LastRun(context.fire_us, Status.SUCCESS)
+    return command.was_done or (is_latest and context.cause.has_fire_time)
+
+
 def _requested_run(state: State, job: Job, command: TriggerJob, context: Context) -> Execution:
     identity, actor = command.execution_id, str(context.actor)
     if command.repeats:
@@ -112,8 +123,6 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
             initiator=actor,
             deviation=command.deviation if state.records_work else None,
         )
-    known = state.work.records.get(run_context.work)
-    was_done = known.outcome is Outcome.SUCCEEDED if known else command.was_done
     return new_run(
         state,
         job,
@@ -123,7 +132,7 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
         replay_of=command.replay_of,
         change=command.change,
         overrides=(command.repeats and command.change) or UNSET,
-        repeats_success=was_done or UNSET,
+        repeats_success=_was_done(state, command) or UNSET,
         traceparent=command.traceparent,
     )
 

@@ -28,9 +28,7 @@ async def test_a_manual_run_for_another_date_makes_up_for_nothing(pipeline):
     pipeline.failing = {"extract/10"}
     pipeline.run_until("11 09:00")
     await pipeline.call("jobs/default/load/trigger", {})
-    assert "chronosctl repair default/load" in pipeline.last_response.text + str(
-        pipeline.last_response.headers
-    )
+    assert "chronosctl repair default/load" in str(pipeline.last_response.headers)
     assert (pipeline.done, await pipeline.health("load")) == (["load/11"], "missed")
 
 
@@ -123,3 +121,15 @@ async def test_a_dependent_reads_the_outputs_of_its_own_upstream_work(pipeline):
 async def test_outputs_of_a_job_that_is_no_dependency_are_refused(pipeline):
     with pytest.raises(AssertionError, match="do not include other"):
         await pipeline.add("load", "0 3 * * *", "run.upstream.other.outputs.file")
+
+
+@pytest.mark.parametrize(
+    ("schedule", "warns"),
+    [("30 2 * * *", True), ("0 2 * * *", False), ("0 23 * * *", False), ("5 * * * *", False)],
+)
+async def test_an_upstream_that_is_due_just_after_its_dependent_gets_a_warning(
+    pipeline, schedule, warns
+):
+    await pipeline.add("extract", schedule)
+    await pipeline.add("load", "0 2 * * *", dependencies=["extract"])
+    assert ("after this job" in str(pipeline.last_response.headers)) == warns

@@ -1,0 +1,39 @@
+"""Finds dependencies that probably do not mean what their author expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from engine.core.durations import format_duration
+from engine.core.errors import Problem
+from engine.model.jobs.dependencies import FIELD
+from engine.model.jobs.job import JobSpec
+from engine.state.view import View
+
+
+def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterator[Problem]:
+    """Yield the warnings about one of a job's dependencies."""
+    if not upstream.has_schedule:
+        reason = f"{upstream.name} has no schedule, so it must be started before each fire time"
+        yield Problem(FIELD, reason, "set wait_for_repair if it may start later")
+        return
+    fires, upstream_fires = view.fires_of(spec, ""), view.fires_of(upstream, "")
+    if (fire_us := fires.next_after(view.now_us)) is None:
+        return
+    before_us, after_us = (
+        upstream_fires.last_before(fire_us + 1),
+        upstream_fires.next_after(fire_us),
+    )
+    if not (before_us and after_us):
+        return
+    is_as_frequent = (
+        fires.count(before_us, after_us)
+        == upstream_fires.count(fire_us, fires.next_after(fire_us) or fire_us)
+        == 1
+    )
+    if is_as_frequent and 4 * (after_us - fire_us) < after_us - before_us:
+        reason = (
+            f"{upstream.name} is due {format_duration(after_us - fire_us)} after this job, "
+            f"which therefore uses its run from {format_duration(fire_us - before_us)} before"
+        )
+        yield Problem(FIELD, reason, f"schedule this job no earlier than {upstream.name}")
