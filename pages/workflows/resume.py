@@ -31,7 +31,8 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
         request: types.Restart = {"inputs": inputs}
         risks = _preview(console, run, request)
         consent_key = subject_key("force_resume", identity, risks)
-        if risks and st.checkbox("Resume even if this repeats work", key=consent_key):
+        may_repeat = risks is None or bool(risks)
+        if may_repeat and st.checkbox("Resume even if this repeats work", key=consent_key):
             request["force"] = True
         if not st.button(
             "Resume now",
@@ -51,13 +52,13 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
         console.go(PAGE, id=ref, run=fresh["id"])
 
 
-def _preview(console: Console, run: types.WorkflowRun, request: types.Restart) -> list[str]:
-    """Show what a resume would do, and return its risks."""
+def _preview(console: Console, run: types.WorkflowRun, request: types.Restart) -> list[str] | None:
+    """Show what a resume would do, and return its risks; None if they are unknown."""
     try:
         preview = console.client.workflows.preview_resume(run["workflow_id"], run["id"], request)
     except ApiError as error:
         st.warning(f"The resume cannot be previewed: {plain(error.message)}")
-        return []
+        return None
     for action, heading in _HEADINGS.items():
         lines = [
             f"`{step['step']}` :gray[{plain(step['reason'])}]"
