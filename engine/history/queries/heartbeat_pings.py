@@ -8,7 +8,6 @@ from typing import NamedTuple
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.targets.heartbeat import UNREPORTED
 
 
 class PingSummary(NamedTuple):
@@ -42,18 +41,14 @@ class PingedRun(NamedTuple):
 def ping_summaries(history: Readable, jobs: Collection[JobId]) -> dict[JobId, PingSummary]:
     """Return the ping summary of each heartbeat job, omitting jobs that have no data."""
     with history.cursor() as db:
-        rows = db.execute(
-            sql("reported"), {"jobs": list(jobs), "unreported": UNREPORTED}
-        ).fetchall()
+        rows = db.execute(sql("reported"), {"jobs": list(jobs)}).fetchall()
     return {row[0]: PingSummary(row[1], row[2], (row[3] or {}).get("ms"), row[4]) for row in rows}
 
 
 def pinged_runs(history: Readable, job_id: JobId, most: int) -> list[PingedRun]:
     """Return the latest runs of a heartbeat job, newest first."""
     with history.cursor() as db:
-        rows = db.execute(
-            sql("reported_runs"), {"job_id": job_id, "most": most, "unreported": UNREPORTED}
-        ).fetchall()
+        rows = db.execute(sql("reported_runs"), {"job_id": job_id, "most": most}).fetchall()
     return [PingedRun(*row) for row in rows]
 
 

@@ -510,7 +510,7 @@ def _document(
         "completed_at": rfc3339(completed),
         "status": row[7],
         "reason": row[8],
-        "reason_code": row[30] and Reason(row[30]).public_code,
+        "reason_code": Reason(row[30]).public_code if row[7] in ("skipped", "cancelled") else "",
         "outcome": row[29],
         "attempts": row[15],
         "status_code": row[16],

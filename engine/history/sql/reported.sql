@@ -3,7 +3,7 @@
 WITH runs AS (
     SELECT
         job_id, started_at, completed_at, duration_ms, raft_index, raft_pos, is_success AS is_up,
-        is_run AND NOT contains(error, $unreported) AS is_reported
+        is_run AND {reason} <> 'unreported' AS is_reported
     FROM {all_runs}
     WHERE job_id IN (SELECT unnest($jobs))
         AND evaluated > 0

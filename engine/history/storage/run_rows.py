@@ -94,10 +94,9 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
 def _work_columns(event: ExecutionEnded) -> Row:
     """Return a run's outcome and reason, its work, whether it decides that, and its move."""
     run, context = event.execution, event.execution.full_context
-    has_code = event.reason_code and event.status in (Status.SKIPPED, Status.CANCELLED)
     return (
         event.outcome,
-        event.reason_code if has_code else "",
+        event.reason_code or "",
         context.work if run.is_repeat or run.part else None,
         event.decides_work,
         to_json([(run.scheduled_us, context.original_us)]) if context.original_us else None,

@@ -44,14 +44,14 @@ OUTCOME_SQL: Final = f"""CASE
     ELSE 'skipped' END"""
 """The outcome of a row of `executions` that has no `run_outcome`."""
 
-REASON_SQL: Final = (
-    "CASE WHEN status NOT IN ('skipped', 'cancelled') THEN '' {} ELSE 'user' END".format(
-        " ".join(
-            f"WHEN regexp_matches(reason, '^({start})') THEN '{reason}'"
-            for reason, start in _BEGINNINGS.items()
-        )
-    )
+_CASES: Final = " ".join(
+    f"WHEN regexp_matches(reason, '^({start})') THEN '{reason}'"
+    for reason, start in _BEGINNINGS.items()
 )
+REASON_SQL: Final = f"""CASE
+    WHEN status NOT IN ('skipped', 'cancelled')
+        THEN if(contains(error, 'nobody reported its end'), 'unreported', '')
+    {_CASES} ELSE 'user' END"""
 """The reason of a row of `executions` that has no `reason_code`."""
 
 

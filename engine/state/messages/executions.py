@@ -381,7 +381,7 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     completed_us: Instant
     result: AttemptResult | None
     reason_code: Reason | None = None
-    """Why the run was skipped, cancelled or, although it failed, stopped by a user."""
+    """Why the run was skipped or cancelled, or failed without a result from its target."""
 
     @property
     def outcome(self) -> Outcome:

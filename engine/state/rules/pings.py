@@ -26,6 +26,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
 from engine.model.targets.heartbeat import UNREPORTED, heartbeat_of
 from engine.state.messages import Accepted, Event
@@ -160,7 +161,8 @@ def _end(
         report=_report(run, ping),
     )
     yield AttemptEnded(execution=run, job=job, result=result)
-    yield end_execution(job, run, _STATUS[outcome], "", at, result)
+    code = Reason.UNREPORTED if ping.signal is Signal.OVERDUE else None
+    yield end_execution(job, run, _STATUS[outcome], "", at, result, code=code)
 
 
 def _report(run: Execution, ping: Ping) -> AttemptReport | UnsetType:

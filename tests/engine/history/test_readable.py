@@ -25,7 +25,7 @@ NOT_QUERIES = {
     *("take_back_skips", "no_executions", "no_injections", "no_run_metrics", "steps", "anomalies"),
     *("work", "released_repeats"),
 }
-"""An update by the history's writer, five views of the exported files, and a fragment."""
+"""An update by the history's writer, five views of the exported files, and two fragments."""
 TEMPORARY_TABLES = ("profile_clocks",)
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",
@@ -36,7 +36,7 @@ PREFIXES = {
 }
 TEXTS = {
     *("by", "execution_id", "host", "id", "job", "job_id", "kind", "name", "namespace", "prefix"),
-    *("q", "run", "subscription", "trigger", "unreported", "before_id"),
+    *("q", "run", "subscription", "trigger", "before_id"),
 }
 VALUES = (
     dict.fromkeys(TEXTS, "text")
