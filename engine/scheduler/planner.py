@@ -120,7 +120,7 @@ def plan(
         try:
             denials = policies.denials(job, first, now) if policies is not None else ()
             pauses = view.pauses_for(job) if has_pauses else ()
-            may_move = job.spec.calendar or job.past or job_id in trials
+            may_move = job.spec.calendar or job.past or job.pinned or job_id in trials
             is_restricted = pauses or denials or has_regions or may_move or job_id in lines
             if not is_restricted and (fire := _single_fire(view, job, first, now, since)):
                 fires.append(fire)

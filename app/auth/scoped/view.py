@@ -199,6 +199,9 @@ class VisibleView(View):
     def _can_see_repair(self, repair: Repair) -> bool:
         return all(namespace in self._visibility.runs for namespace in repair.namespaces)
 
+    def upstream_outputs(self, job: Job) -> dict[str, dict[str, str]]:
+        return self._unscoped.upstream_outputs(job) if self._can_see_runs(job.id) else {}
+
     def loss(self, job_id: JobId) -> Loss | None:
         return self._unscoped.loss(job_id) if self._can_see_runs(job_id) else None
 

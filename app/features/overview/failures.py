@@ -41,7 +41,7 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
         if job is None or last is None:
             return 0
         # The health of a disabled job hides its failed manual runs.
-        return last.streak if view.health(job, now) is Health.FAILING else last.failures
+        return view.streak(job_id) if view.health(job, now) is Health.FAILING else last.failures
 
     attention = services.queries.attention(window_us, until_us, failures_of)
     since_us = until_us - window_us
