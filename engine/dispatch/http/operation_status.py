@@ -29,6 +29,14 @@ FAILURE_WORDS: Final = frozenset(
         *("faulted", "killed", "rejected", "terminated", "timedout", "timeout"),
     }
 )
+RUNNING_WORDS: Final = frozenset(
+    {
+        *("accepted", "creating", "inprogress", "notstarted", "pending", "processing", "queued"),
+        *("running", "started", "submitted", "updating", "working", "waiting", "scheduled"),
+        *("provisioning", "starting", "executing", "retrying", "paused", "suspended"),
+    }
+)
+"""For a job of release 0.1.0, which took every other state for the end, such as `ready`."""
 WORD_MAX: Final = 100
 _SEPARATORS: Final = re.compile(r"[\s_-]")
 
@@ -43,7 +51,9 @@ class OperationState(Enum):
     ABSENT = auto()
 
 
-def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationState, str]:
+def operation_state(
+    body: bytes, notes: ResponseMetadata, *, is_from_0_1_0: bool = False
+) -> tuple[OperationState, str]:
     """Return the operation state in a status response, and the service's name for a failure."""
     plain = decompress_body(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
     if plain is None:
@@ -61,6 +71,8 @@ def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationStat
         if _normalized(state) in FAILURE_WORDS:
             return OperationState.FAILED, state
     if all(_normalized(state) in SUCCESS_WORDS for state in states):
+        return OperationState.SUCCEEDED, ""
+    if is_from_0_1_0 and RUNNING_WORDS.isdisjoint(map(_normalized, states)):
         return OperationState.SUCCEEDED, ""
     return OperationState.RUNNING, ""
 

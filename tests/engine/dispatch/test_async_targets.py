@@ -18,7 +18,8 @@ from engine.dispatch.http.async_targets import (
     interpret_async_response,
     with_callback,
 )
-from engine.dispatch.http.response_headers import parse_response_metadata
+from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
+from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.execution import AttemptOutcome, Execution, Lease, Status, Trigger
 from tests.kit.jobs import SECOND, known, spec
 
@@ -187,3 +188,17 @@ def test_a_response_without_a_state_is_the_result_only_if_the_url_reports_no_sta
 
 def _status() -> dict[str, Any]:
     return {"url": "http://a.example/s", "accepted": {"timeout": "1m"}}
+
+
+@pytest.mark.parametrize("release", [None, EarlierRelease.V0_1_0])
+@pytest.mark.parametrize(
+    ("body", "ended"),
+    [(b'{"state": "ready"}', True), (b'{"rows": 3}', True), (b'{"state": "waiting"}', False)],
+)
+def test_only_a_job_of_the_first_release_ends_with_an_unknown_state(release, body, ended):
+    request = async_request(Lease(status_url=URL, expects_state=True))
+    request = structs.replace(request, job=structs.replace(request.job, upgraded_from=release))
+    verdict = interpret_async_response(
+        request, 200, ResponseMetadata(), body, (GOOD, ""), is_lasting=False, now_us=SECOND
+    )
+    assert (verdict.outcome is GOOD and not verdict.lease) == (ended and bool(release))
