@@ -20,14 +20,18 @@ from unittest import mock
 
 from msgspec.structs import replace
 
+from app.features.backfills import planning as backfill_planning
 from app.features.notifications import collector, planning, routing
 from app.features.workflows import past_work, resume, reuse
+from app.writes import executions as execution_writes
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
 from engine.federation import handoff, peer, region_choice, reports, turns
-from engine.history.queries import outcomes
 from engine.model.jobs.job import Guarantee
+from engine.model.jobs.requirements import Verdict
 from engine.model.runs.context import RunContext
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.append import Append
 from engine.raft.pysync.clocks import Clocks
@@ -37,7 +41,8 @@ from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
 from engine.scheduler.time_correction import LogTimeCorrector
-from engine.state import admission, machine, slots, spent, view
+from engine.state import admission, dependencies, machine, repair_progress, slots, spent, view
+from engine.state.calendar_edits import CalendarEdit
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import LoseAttempts, RecoverExecutions, StartExecutions
@@ -368,10 +373,13 @@ def _repeats_lose_inputs(stack: contextlib.ExitStack) -> None:
 
 
 def _backfills_ignore_repairs(stack: contextlib.ExitStack) -> None:
-    def deciding(ended: list[Any], original: Any = outcomes._deciding) -> Any:
-        return original([run for run in ended if run.trigger != "replay"])
+    def read_work(*arguments: Any, original: Any = backfill_planning.read_work) -> Any:
+        failure = {"outcome": Outcome.FAILED, "status": Status.FAILED}
+        return [
+            replace(work, **failure) if work.is_repeated else work for work in original(*arguments)
+        ]
 
-    _swap(stack, outcomes, "_deciding", deciding)
+    _swap(stack, backfill_planning, "read_work", read_work)
     _swap(stack, backfills, "outcome_for_backfill", lambda *_: None)
 
 
@@ -403,6 +411,38 @@ def _waiting_runs_ignore_pauses(stack: contextlib.ExitStack) -> None:
 
 def _repair(name: str, what: str, patch: Patch, sign: str) -> Mutant:
     return Mutant(name, what, patch, "repairs", (f"Broken: {sign}",))
+
+
+# ---- chains --------------------------------------------------------------------------------------
+
+
+def _any_manual_run_stands_in(stack: contextlib.ExitStack) -> None:
+    _swap(stack, execution_writes, "deviation_of", lambda *_: None)
+
+
+def _no_calendar_comparison(stack: contextlib.ExitStack) -> None:
+    _swap(stack, CalendarEdit, "_compare", lambda _self: ((), []))
+
+
+def _repairs_ignore_order(stack: contextlib.ExitStack) -> None:
+    _swap(stack, repair_progress, "judge_repair", lambda *_: Verdict())
+
+
+def _repairs_ignore_open_runs(stack: contextlib.ExitStack) -> None:
+    _swap(stack, repair_progress, "open_run", lambda *_: None)
+
+
+def _only_latest_upstream(stack: contextlib.ExitStack) -> None:
+    original = dependencies.required_work
+    _swap(stack, dependencies, "required_work", lambda *arguments: original(*arguments)[-1:])
+
+
+def _no_previous_work(stack: contextlib.ExitStack) -> None:
+    _swap(stack, dependencies, "previous_work", lambda *_: [])
+
+
+def _chain(name: str, what: str, patch: Patch, sign: str) -> Mutant:
+    return Mutant(name, what, patch, "chains", (sign,))
 
 
 # ---- regions ------------------------------------------------------------------------------------
@@ -494,6 +534,13 @@ MUTANTS = (
     _repair("self-delete", "a failed job deletes itself silently", _failed_jobs_vanish, "loss"),
     _repair("deleted", "a deleted job's loss is not reported", _deletion_hides_losses, "loss"),
     _repair("pause", "waiting runs start during a pause", _waiting_runs_ignore_pauses, "pause"),
+    _chain("stand-in", "other inputs release dependents", _any_manual_run_stands_in, "order:"),
+    _chain("moved-lost", "a calendar edit loses work", _no_calendar_comparison, "never decides"),
+    _chain("moved-twice", "a calendar edit repeats work", _no_calendar_comparison, "decided twice"),
+    _chain("repair-order", "a repair ignores dependencies", _repairs_ignore_order, "order:"),
+    _chain("repair-open", "a repair repeats running work", _repairs_ignore_open_runs, "repeat:"),
+    _chain("every-fire", "every_fire_time has no effect", _only_latest_upstream, "order:"),
+    _chain("previous", "wait_for_previous has no effect", _no_previous_work, "order:"),
     _edit("inserted", "a resume ignores new edges", reuse, "structure_change", "stale"),
     _edit("values", "a resume ignores changed values", reuse, "changed_value", "stale"),
     _edit("defaults", "computed defaults stay", resume, "default_reads_change", "stale"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import tempfile
 from collections.abc import Callable, Iterator
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.simulation import handoffs, merging, owning, placing, workflow_edits, world
+from tests.simulation.chains import world as chains
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
 from tests.simulation.raft_sim.membership import ChangingWorld
@@ -41,6 +43,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "cluster": world.broken_by,
     "mixes": mixes.broken_by,
     "repairs": repairs.broken_by,
+    "chains": chains.broken_by,
     "edits": workflow_edits.broken_by,
     "raft": raft_broken_by,
     "membership": partial(raft_broken_by, kind=ChangingWorld),
@@ -63,9 +66,14 @@ def broken_by(kind: str, seeds: range) -> list[Broken]:
     ]
 
 
+def _collect_garbage_rarely() -> None:
+    gc.freeze()
+    gc.set_threshold(50_000)
+
+
 def broken_in_parallel(kind: str, seeds: range, processes: int) -> Iterator[Broken]:
     """Run seeds in parallel and yield the failures in seed order."""
     chunks = [seeds[start : start + CHUNK] for start in range(0, len(seeds), CHUNK)]
-    with ProcessPoolExecutor(processes) as pool:
+    with ProcessPoolExecutor(processes, initializer=_collect_garbage_rarely) as pool:
         for failures in pool.map(broken_by, [kind] * len(chunks), chunks):
             yield from failures

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.kit.cluster import ROOT
+from tests.simulation.chains.world import ChainWorld
 from tests.simulation.mixes.world import MixWorld
 from tests.simulation.repairs.world import RepairWorld
 from tests.simulation.runner import broken_by, repeat
@@ -74,13 +75,22 @@ REPAIRS_REACH = (
     *("backfill all success", "step again success", "event success", "schedule skipped"),
     *("JobsPaused", "JobUpdated", "JobDeleted", "AttemptsGiven", "StepSpread", "message opened"),
 )
+CHAINS = 100
+CHAINS_REACH = (
+    *("repair success", "repair failed", "mark success", "start success", "rerun success"),
+    *("schedule skipped", "schedule cancelled", "RepairCancelled", "CalendarSaved"),
+)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "make_world", "count", "expected"),
-    [("mixes", MixWorld, MIXES, MIXES_REACH), ("repairs", RepairWorld, REPAIRS, REPAIRS_REACH)],
-    ids=["mixes", "repairs"],
+    [
+        ("mixes", MixWorld, MIXES, MIXES_REACH),
+        ("repairs", RepairWorld, REPAIRS, REPAIRS_REACH),
+        ("chains", ChainWorld, CHAINS, CHAINS_REACH),
+    ],
+    ids=["mixes", "repairs", "chains"],
 )
 def test_the_invariants_hold_for_features_together(name, make_world, count, expected) -> None:
     seen: Counter[str] = Counter()
@@ -100,6 +110,11 @@ def test_an_operator_repairs_failures_without_wrong_or_repeated_work(seed: int) 
     simulation = RepairWorld(seed)
     simulation.run()  # raises an error if an invariant is violated
     assert simulation.referee.model.runs
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_chain_is_repaired_in_order_and_completely(seed: int) -> None:
+    assert broken_by("chains", range(seed, seed + 1)) == []
 
 
 def test_a_resume_after_edits_leaves_no_stale_result(size) -> None:
@@ -150,6 +165,11 @@ print(world.group.log)
 
 from tests.simulation.repairs.world import RepairWorld
 world = RepairWorld(37)
+world.run()
+print(world.group.log)
+
+from tests.simulation.chains.world import ChainWorld
+world = ChainWorld(41)
 world.run()
 print(world.group.log)
 """

@@ -1,6 +1,6 @@
 """An in-memory history. The rows come from the real projection, and the real code reads them.
 
-For speed, lookups by ID are answered in Python. Other queries run in DuckDB.
+For speed, lookups by ID and queries about work are answered in Python. The others run in DuckDB.
 """
 
 from __future__ import annotations
@@ -18,14 +18,18 @@ from engine.history.storage.schema import STORED
 from engine.history.storage.sqlfiles import sql
 from engine.state.messages import Committed
 from tests.simulation.database import run_query
+from tests.simulation.mixes import work_queries
+from tests.simulation.referee import ensure
 
 _COLUMNS = {table.name: table.names for table in STORED}
+_WORK_QUERIES = {sql(answer.__name__): answer for answer in work_queries.QUERIES}
 
 
 class MemoryHistory:
-    """Serves as both the `Readable` and the `Queries` of a `ResumePlanner`.
+    """Serves as both the `Readable` and the `Queries` of the planners of resumes and repairs.
 
-    `upto` returns the last log entry that it has. With `is_all_sql`, lookups use DuckDB too.
+    `upto` returns the last log entry that it has. With `is_all_sql`, lookups use DuckDB too, and
+    the answers about work are compared with those of DuckDB.
     """
 
     def __init__(
@@ -68,14 +72,34 @@ class MemoryHistory:
                 )
         return list(latest.values())
 
+    def wait_for(self, index: int, _timeout_s: float) -> bool:
+        return self._upto() >= index
+
     def cursor(self) -> nullcontext[MemoryHistory]:
         return nullcontext(self)
 
     def execute(self, query: str, parameters: dict[str, str]) -> Any:
         rows = None if self._is_all_sql else self._look_up(query, parameters)
-        if rows is None:
+        if query in _WORK_QUERIES:
+            rows = self._answer_about_work(query, parameters)
+        elif rows is None:
             rows = run_query(self._current_rows(), query, parameters)
         return SimpleNamespace(fetchall=lambda: rows, fetchone=lambda: next(iter(rows), None))
+
+    def _answer_about_work(self, query: str, parameters: dict[str, Any]) -> list[Any]:
+        manual = self._select("run_contexts", "cause", "manual")
+        deviating = {
+            row["execution_id"] for row in manual if "deviation" in json.loads(row["data"])
+        }
+        runs = [run | {"deviates": run["id"] in deviating} for run in self._select("executions")]
+        rows = _WORK_QUERIES[query](runs, **parameters)
+        if self._is_all_sql:
+            real = run_query(self._current_rows(), query, parameters)
+            ensure(
+                sorted(rows) == sorted(real),
+                f"sql: Python and DuckDB differ in {set(rows) ^ set(real)}",
+            )
+        return rows
 
     def _look_up(self, query: str, parameters: dict[str, str]) -> list[Any] | None:
         rows = None
@@ -88,6 +112,12 @@ class MemoryHistory:
         elif "FROM workflow_records WHERE run_id" in query:
             records = self._select("workflow_records", "run_id", parameters["run"])
             rows = [(record["step"], record["data"]) for record in records]
+        elif query == sql("job_timings"):
+            rows = [
+                (job, row["recorded_at"], json.loads(row["config"])["enabled"], row["config"])
+                for job in parameters["jobs"]
+                for row in self._select("job_versions", "job_id", job)
+            ]
         elif query == sql("usual_duration"):  # only previews show it
             rows = [(None,)]
         elif query == sql("workflow_steps"):
@@ -101,7 +131,9 @@ class MemoryHistory:
     def _origin(self, run: dict[str, Any]) -> tuple[Any, ...]:
         """Describe a run without a context, which at the current level has no values."""
         names = ("id", "job_id", "trigger", "scheduled_time", "replay_of")
-        return *map(run.get, names), "{}", "{}", [], False, False, "", 0, ""
+        original_us = json.loads(run["fire_times"])[0][1] if run["fire_times"] else 0
+        original_us = 0 if original_us == run["scheduled_time"] else original_us
+        return *map(run.get, names), "{}", "{}", [], False, False, "", original_us, ""
 
     def _step(self, step: dict[str, Any]) -> tuple[Any, ...]:
         run = self.execution(step["execution_id"]) or {"response": "", "attempts": 0}

@@ -42,13 +42,16 @@ class Operator(User):
         self._focus: Run | None = None
 
     async def create(self, documents: list[Document]) -> None:
+        await self._create_jobs(documents)
+        await self._save([("channel", {"name": "chat", "address": f"{HOST}/chat"})])
+        if self._rng.random() < 0.2:
+            await self._save([("trigger", {"name": "orders", "job": documents[0]["name"]})])
+
+    async def _create_jobs(self, documents: list[Document]) -> None:
         jobs = [*map(_as_job, documents)]
         _, result, is_accepted = await self._write(lambda gate: gate.jobs.create, jobs)
         ensure(is_accepted, f"the jobs of the scenario are rejected: {result}")
         self._documents = dict(zip((job.id for job in result), documents, strict=True))
-        await self._save([("channel", {"name": "chat", "address": f"{HOST}/chat"})])
-        if self._rng.random() < 0.2:
-            await self._save([("trigger", {"name": "orders", "job": documents[0]["name"]})])
 
     async def live(self) -> None:
         actions = {
@@ -66,6 +69,10 @@ class Operator(User):
             self._change_default: 1,
             self._delete: 0.5,
         }
+        await self._act(actions)
+
+    async def _act(self, actions: dict[Callable[[], Awaitable[None]], float]) -> None:
+        """Choose actions by their weights until the faults stop."""
         while self._world.hostile:
             await asyncio.sleep(self._rng.choice((0.01, 0.3, 2.0, 3.0)) * self._rng.random())
             await self._rng.choices([*actions], [*actions.values()])[0]()

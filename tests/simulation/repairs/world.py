@@ -31,8 +31,8 @@ from tests.simulation.sim_workers import SimWorker
 FAILURES_S = SCHEDULED_S + 2
 LATE_PROPOSALS_S = 6
 """How long after the faults a delayed proposal can still be committed."""
-ALL_SQL_EVERY = 20
-"""One seed in this many also runs the lookups by ID in DuckDB, which is several times slower."""
+ALL_SQL_EVERY = 100
+"""One seed in this many also runs every query in DuckDB, which is many times slower."""
 
 
 class RepairObserver(LogObserver):
@@ -134,6 +134,7 @@ class RepairWorld(MixWorld):
         return [
             *(job for job, fire_us in view.next_fires().items() if fire_us),
             *((run.id, run.waits_for) for run in view.open_executions()),
+            *(repair.id for repair in view.repairs() if repair.ended_us is None),
             *(batch.id for batch in view.event_batches()),
             *(work.id for work in (*view.backfills(), *view.redrives()) if work.state == "running"),
         ]
