@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
@@ -21,6 +20,7 @@ from app.console.widgets.schema_form import EMPTY_VALUES, pairs_text
 from app.console.widgets.target import METHODS
 from app.features.executions.replay_requests import replay_request
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
+from pages.executions.rerun import rerun_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -72,7 +72,7 @@ def render(console: Console) -> None:
     with right, card("Differences", "from the original request", key="again_differences"):
         if change is None:
             return
-        _preview_and_run(console, job, identity, change)
+        _preview_and_run(console, job, original, change)
 
 
 def _protocol(console: Console, job: types.Job) -> types.ProtocolOfJobs | None:
@@ -170,9 +170,9 @@ def _change(requested: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str,
 
 
 def _preview_and_run(
-    console: Console, job: types.Job, identity: str, change: dict[str, Any]
+    console: Console, job: types.Job, run: types.ExecutionDetail, change: dict[str, Any]
 ) -> None:
-    job_id, request = job["id"], replay_request(change or None)
+    job_id, identity, request = job["id"], run["id"], replay_request(change or None)
     try:
         preview = console.client.jobs.replay_execution(job_id, identity, request, dry_run=True)
     except ApiError as error:
@@ -184,14 +184,4 @@ def _preview_and_run(
         st.caption("No differences: the same request is sent again.")
     label = "Run with this change" if preview["differences"] else "Run again"
     button_key = subject_key("again_run", identity, job["version"])
-    if st.button(label, type="primary", icon=":material/play_arrow:", key=button_key):
-        intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
-        replay = console.carry_out(
-            intention,
-            lambda key: console.client.jobs.replay_execution(
-                job_id, identity, request, idempotency_key=key
-            ),
-            "Run started",
-        )
-        if replay is not None:
-            console.go("execution", id=replay["replay_execution_id"])
+    rerun_button(console, run, request or {}, label, button_key)

@@ -20,8 +20,10 @@ from app.console.widgets.format import full_reason, localize_timestamps, plain, 
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 from pages.executions.failure import show_cause, show_new_lines
+from pages.executions.rerun import rerun_button
 from pages.executions.run_output import run_output
 from pages.executions.run_table import FAILED, OPEN, warnings_label
+from pages.work.run_work import can_repair, is_handled, read_work, repair_button, work_banner
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -51,13 +53,15 @@ def render(console: Console) -> None:
         empty_state("No run chosen", "Open one from the list of runs.", key="execution")
         return
     execution = console.client.executions.read(identity)
+    work = None if execution["status"] in (*OPEN, "success") else read_work(console, identity)
     with header(execution["job_name"] or execution["job_id"], f"run {identity}"):
-        _actions(console, execution)
+        _actions(console, execution, work)
+    work_banner(console, execution, work)
     if chaos := execution.get("injected"):
         st.info(
             EFFECTS[chaos["effect"]].format(plain(chaos["experiment"])), icon=":material/science:"
         )
-    _outcome(console, execution)
+    _outcome(console, execution, work)
     if execution["status"] in OPEN:
         _watch(console, execution)
     if missing := execution.get("attempts_missing"):
@@ -106,7 +110,7 @@ def _stage(execution: types.ExecutionDetail) -> tuple[str, int, int]:
     return execution["status"], execution["attempts"], len(execution.get("attempts_detail", []))
 
 
-def _actions(console: Console, execution: types.ExecutionDetail) -> None:
+def _actions(console: Console, execution: types.ExecutionDetail, work: types.Work | None) -> None:
     identity = execution["id"]
     if is_workflow_run(execution) and st.button(
         "Steps", icon=":material/account_tree:", key="open_steps"
@@ -134,9 +138,8 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
         return
     if not console.may("execution:replay", namespace):
         return
-    if execution.get("outcome") in ("failed", "missed") and st.button(
-        "Mark as done", icon=":material/done:", key="mark_done"
-    ):
+    is_lost = execution.get("outcome") in ("failed", "missed") and not is_handled(work)
+    if is_lost and st.button("Mark as done", icon=":material/done:", key="mark_done"):
         _confirm_done(console, identity)
     if is_heartbeat_run(execution):
         return
@@ -144,13 +147,21 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
         "Rerun with changes", icon=":material/edit:", key="again_changed"
     ):
         console.go("again", id=identity)
-    if st.button("Run again", type="primary", icon=":material/replay:", shortcut="X", key="again"):
+    is_main = not is_handled(work) and not can_repair(work)
+    if st.button(
+        "Run again",
+        type="primary" if is_main else "secondary",
+        icon=":material/replay:",
+        shortcut="X",
+        key="again",
+    ):
         _confirm_again(console, execution)
+    repair_button(console, work)
 
 
 @st.dialog("Mark the run as done?")
 def _confirm_done(console: Console, identity: str) -> None:
-    st.caption("Nothing is sent. Backfills, redrives and alerts treat the run as a success.")
+    st.caption("Nothing is sent. Repairs, dependent jobs and alerts treat the run as a success.")
     note = st.text_input("Note for the audit log", key="done_note")
     if st.button("Mark as done", type="primary", key="really_done"):
         record = console.carry_out(
@@ -166,19 +177,9 @@ def _confirm_done(console: Console, identity: str) -> None:
 
 @st.dialog("Run it again?")
 def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
-    identity = execution["id"]
     st.markdown(f"**{plain(execution['job_name'] or execution['job_id'])}**")
     st.caption("The job's current definition runs now, with this run's fire time and inputs.")
-    if st.button("Run", type="primary", icon=":material/replay:", key="really_again"):
-        replay = console.carry_out(
-            f"replay_{identity}",
-            lambda key: console.client.jobs.replay_execution(
-                execution["job_id"], identity, idempotency_key=key
-            ),
-            "Run started",
-        )
-        if replay is not None:
-            console.go("execution", id=replay["replay_execution_id"])
+    rerun_button(console, execution, {}, "Run", "really_again")
 
 
 def _cancel(console: Console, identity: str) -> None:
@@ -191,7 +192,7 @@ def _cancel(console: Console, identity: str) -> None:
         st.rerun()
 
 
-def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
+def _outcome(console: Console, execution: types.ExecutionDetail, work: types.Work | None) -> None:
     """Show a run's status and the reason for it, the cause of a failure, and any warnings."""
     error = execution["error"]
     reason = full_reason(execution)
@@ -209,7 +210,7 @@ def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
         with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(" &nbsp; ".join(filter(None, parts)), width="content")
             link_reason(console, execution["reason"] or "")
-            if has_failed and imported_under(execution) is None:
+            if has_failed and not is_handled(work) and imported_under(execution) is None:
                 console.link(
                     "Show suggested fixes", "job", id=execution["job_id"], job_tab="Troubleshoot"
                 )

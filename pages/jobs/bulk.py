@@ -24,6 +24,7 @@ from engine.core.english import counted
 from pages.jobs.bulk_change import change_fields, preview, replace_fields
 from pages.jobs.export import jobs_yaml
 from pages.jobs.job_columns import SWITCH_OFF, SWITCH_ON
+from pages.work.run_work import offer_repair
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -205,6 +206,7 @@ def _confirm_edit(
 def _run_one(console: Console, item: Item) -> Result | None:
     """Ask for the inputs that a job declares, and run it."""
     job = console.client.jobs.read(item.id)
+    offer_repair(console, job)
     inputs = changed_inputs(job, key=item.id)
     body: types.RunInputs | None = {"inputs": inputs} if inputs else None
     is_clicked = st.button("Run now · 1 job", type="primary", key="table_confirm")

@@ -19,6 +19,20 @@ CONDITIONS: Final = {
     "any_success": "one succeeded",
     "any_complete": "one finished",
 }
+OPTIONS: Final = {
+    "wait_for_repair": (
+        "Wait for a repair",
+        "If an upstream job fails, the run waits for its repair instead of being skipped.",
+    ),
+    "every_fire_time": (
+        "Require every upstream fire time",
+        "All upstream fire times since this job's previous one count, not only the latest.",
+    ),
+    "wait_for_previous": (
+        "Wait for the previous fire time",
+        "This job's own previous fire time must have succeeded.",
+    ),
+}
 DEFAULT_DEPENDENCIES: Final[dict[str, Any]] = {
     "depends_on": [],
     "condition": "all_success",
@@ -29,7 +43,7 @@ DEFAULT_DEPENDENCIES: Final[dict[str, Any]] = {
 def dependency_links(console: Console, job: types.Job) -> None:
     """Show links to the jobs that a job depends on, and to the jobs that depend on it."""
     upstream = job.get("dependencies")
-    if upstream:
+    if upstream and upstream["depends_on"]:
         namespace = job["namespace"]
         names = [name if "/" in name else f"{namespace}/{name}" for name in upstream["depends_on"]]
         _links(console, f"Starts once {CONDITIONS[upstream['condition']]}:", names, "awaited")
@@ -45,7 +59,7 @@ def _links(console: Console, caption: str, names: list[str], key: str) -> None:
 
 
 def dependencies(draft: Draft) -> dict[str, Any] | None:
-    """Show the editor fields for a job's dependencies: the jobs, condition and timeout."""
+    """Show the editor fields for a job's dependencies."""
     stored = draft.base.get("dependencies") or DEFAULT_DEPENDENCIES
     row = st.columns([2, 1, 1])
     with row[0]:
@@ -72,6 +86,12 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
         help="A run is skipped if it has waited this long for the other jobs.",
     )
     job_names = [name.strip() for name in names.split(",") if name.strip()]
-    return (
-        {"depends_on": job_names, "condition": condition, "timeout": timeout} if job_names else None
-    )
+    with st.container(horizontal=True, gap="medium"):
+        options = {
+            name: True
+            for name, (label, hint) in OPTIONS.items()
+            if st.checkbox(label, bool(stored.get(name)), **draft.field(name), help=hint)
+        }
+    if not job_names and not options:
+        return None
+    return {"depends_on": job_names, "condition": condition, "timeout": timeout, **options}

@@ -29,6 +29,7 @@ from pages.jobs.runs_tab import runs_tab
 from pages.jobs.statistics_tab import statistics_tab
 from pages.jobs.suggested_fixes import suggested_fixes
 from pages.jobs.why import why
+from pages.work.run_work import offer_repair
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -84,6 +85,8 @@ def _state(console: Console, job_id: str) -> None:
     with st.container(horizontal=True, vertical_alignment="center", gap="small"):
         st.markdown(_badges(console, job), width="content")
         _last_change(console, job)
+        if console.may("execution:read", job["namespace"]):
+            console.link("Show work by day", "work", work_q=f"{job['namespace']}/{job['name']}")
 
 
 def _badges(console: Console, job: types.Job) -> str:
@@ -175,6 +178,7 @@ def _more_actions(console: Console, job: types.Job) -> None:
 def _confirm_run(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
     st.caption("The job runs once now. Its schedule is not affected.")
+    offer_repair(console, job)
     inputs = changed_inputs(job, key=job["id"])
     body: types.RunInputs | None = {"inputs": inputs} if inputs else None
 

@@ -12,7 +12,6 @@ from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import ALL_TIME, time_range_control
 from pages.executions.log_search import log_matches
 from pages.executions.run_table import STATUSES, run_table
-from pages.jobs.definition import protocol_of
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,8 +24,6 @@ def runs_tab(console: Console, job: types.Job) -> None:
             "Status", STATUSES, key="job_status", bind="query-params", label_visibility="collapsed"
         )
         st.space("stretch")
-        if protocol_of(job) != "heartbeat" and console.may("backfill:create", job["namespace"]):
-            console.link("Start a backfill", "catch_up", job=f"{job['namespace']}/{job['name']}")
         text = st.text_input(
             "Search the logs",
             key="job_log_search",

@@ -79,6 +79,8 @@ def needs_attention(console: Console, data: types.Overview, alarms: Sequence[str
         empty="Nothing needs attention: no failing jobs, incidents, approvals or alarms.",
         page_size=ROWS_MAX,
     )
+    if failures:
+        console.link("Show outstanding work", "work", work_unfinished="true")
 
 
 def _failures(

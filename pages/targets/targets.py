@@ -57,7 +57,7 @@ def render(console: Console) -> None:
         names = [target["target"] for target in targets]
         chosen = st.selectbox("Endpoint", names, key="target", bind="query-params")
         _jobs(console, next(target for target in targets if target["target"] == chosen))
-        console.link("Show dead letters", "dead_letters", dead_target=chosen)
+        console.link("Show outstanding work", "work", work_view="List", work_target=chosen)
     if console.may("target:update"):
         with right:
             _switch(console, chosen)

@@ -17,6 +17,7 @@ from app.console.widgets.layout import card, confirm_button, header
 from engine.model.runs.log_text import plain_lines
 from engine.model.workflows.workflow_document import as_workflow
 from pages.executions.failure import show_cause
+from pages.work.run_work import is_handled, read_work, repair_button, work_banner
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
 from pages.workflows.editor import PAGE, edit_step_link
@@ -59,12 +60,14 @@ def _live(console: Console, workflow: types.Workflow, identity: str) -> None:
 
 
 def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
+    work = None if run["status"] in (*OPEN, "success") else read_work(console, run["id"])
     with header(f"{workflow['namespace']}/{workflow['name']}", f"run {run['id']}"):
         if st.button("Workflow", icon=":material/arrow_back:"):
             console.go(PAGE, id=workflow["id"])
         if st.button("Replay", icon=":material/slow_motion_video:"):
             console.go("replay", id=run["id"])
-        _actions(console, workflow, run)
+        _actions(console, workflow, run, work)
+    work_banner(console, run, work)
     _summary(console, run)
     as_run = _version_of_run(console, workflow, run)
     worker_results(console, run)
@@ -242,7 +245,9 @@ def _approval_form(
         )
 
 
-def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
+def _actions(
+    console: Console, workflow: types.Workflow, run: types.WorkflowRun, work: types.Work | None
+) -> None:
     ref, identity = workflow["id"], run["id"]
 
     def cancel(key: str) -> types.WorkflowRun:
@@ -262,7 +267,10 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
                 ":material/stop_circle:",
             )
         return
-    if _is_resumable_once_ended(run) and console.may("execution:replay", run["namespace"]):
+    if is_handled(work) or not console.may("execution:replay", run["namespace"]):
+        return
+    repair_button(console, work, is_primary=False)
+    if _is_resumable_once_ended(run):
         resume_button(console, workflow, run)
 
 

@@ -30,7 +30,7 @@ def test_a_selection_and_typed_text_stay_while_runs_fail(
 ) -> None:
     page, runs = tab, {name: fail(node, name) for name in ("first", "second")}
     navigate(page, f"{console}/dead_letters")
-    rows = page.get_by_role("table", name="runs").locator("tbody tr")
+    rows = page.get_by_role("table", name="items").locator("tbody tr")
     page.get_by_role("checkbox", name="Select default/first").check()
     fail(node, "third")
     expect(page.get_by_role("button", name="Show changes")).to_be_visible()
@@ -38,14 +38,14 @@ def test_a_selection_and_typed_text_stay_while_runs_fail(
     expect(rows).to_have_count(2)
     assert not current_accessibility_violations(page)
 
-    page.get_by_role("toolbar").get_by_role("button", name="Rerun").click()
+    page.get_by_role("toolbar").get_by_role("button", name="Repair").click()
     note = page.get_by_role("dialog").get_by_label("Note")
     note.press_sequentially("the database is back")
     fail(node, "fourth")
     expect(note).to_have_value("the database is back")
-    page.get_by_role("button", name="Rerun 1 run").click()
+    page.get_by_role("button", name="Start repair").click()
     assert wait_for(lambda: reruns(node), what="the rerun") == [runs["first"]]
-    assert node.request("GET", "/api/v1/redrives")["redrives"][0]["note"] == "the database is back"
+    assert node.request("GET", "/api/v1/repairs")["repairs"][0]["note"] == "the database is back"
     expect(page.get_by_text("1 selected")).to_be_hidden()
     expect(page.get_by_role("link", name="fourth")).to_be_visible()
 

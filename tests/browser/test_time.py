@@ -1,9 +1,8 @@
-"""Browser tests of calendars, pauses and backfills."""
+"""Browser tests of calendars and pauses."""
 
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime, timedelta
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -96,36 +95,3 @@ def test_a_paused_job_shows_why_it_did_not_run(
     page.get_by_role("button", name="End 1 pause").click()
     expect(page.get_by_text("Nothing is paused")).to_be_visible()
     assert node.request("GET", f"/api/v1/jobs/{each_second}")["paused"] is None
-
-
-@pytest.mark.delivery
-def test_a_backfill_runs_past_fire_times(
-    node: Node, console: str, page: Page, each_second: str
-) -> None:
-    since = datetime.now(UTC) - timedelta(minutes=10)  # noqa: TID251  # needs real time
-    until = since + timedelta(seconds=30)
-    page.goto(f"{console}/catch_up")
-    idle(page)
-    page.get_by_role("combobox", name="Job").click()
-    page.get_by_role("option", name="default/each-second").click()
-    idle(page)
-    page.get_by_role("combobox", name="Runs to include").click()
-    page.get_by_role("option", name="all scheduled times").click()
-    idle(page)
-    fill(page, "From", f"{since:%Y-%m-%dT%H:%M:%SZ}")
-    fill(page, "Until", f"{until:%Y-%m-%dT%H:%M:%SZ}")
-    expect(page.get_by_text("30 runs")).to_be_visible()
-    page.get_by_role("button", name="Start").click()
-    idle(page)
-    done = wait_for(
-        lambda: [
-            backfill
-            for backfill in node.request("GET", "/api/v1/backfills")["backfills"]
-            if backfill["state"] == "done"
-        ],
-        what="the backfill is done",
-    )
-    assert (done[0]["succeeded"], done[0]["job_id"]) == (30, each_second)
-    page.reload()
-    idle(page)
-    assert not accessibility_violations(page)

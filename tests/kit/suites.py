@@ -25,7 +25,7 @@ CHANGES_NETWORK = {"test_torture.py": 1, "test_containers.py": 2}
 """These add network interfaces, which makes Chromium abort its requests. They run after the
 browser tests, the longest first."""
 BROWSER_BATCHES = (
-    ("collaboration", "console", "chaos", "time"),
+    ("collaboration", "console", "chaos", "time", "work"),
     ("imports", "journeys", "advice"),
     ("navigation", "notifications", "palette", "replay", "reports", "tables"),
 )

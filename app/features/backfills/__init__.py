@@ -13,5 +13,4 @@ FEATURE = Feature(
         Command("job missed", "cli:missed", aliases=("missed",)),
         Command("job backfill", "cli:app", aliases=("backfill",)),
     ),
-    pages=("catch_up",),
 )

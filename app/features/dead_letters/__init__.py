@@ -6,5 +6,4 @@ FEATURE = Feature(
     requires=("executions",),
     routes=(Routes("api:router", under=("/api/v1/dead-letters", "/api/v1/redrives")),),
     commands=(Command("run dead-letter", "cli:app", aliases=("dead-letter",)),),
-    pages=("dead_letters",),
 )

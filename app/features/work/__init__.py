@@ -5,6 +5,7 @@ from app.feature import Command, Feature, Routes
 FEATURE = Feature(
     requires=("executions", "workflows"),
     routes=(
+        Routes("grid_api:router", under=("/api/v1/work/grid",)),
         Routes("api:router", under=("/api/v1/work", "/api/v1/executions/*/work")),
         Routes("repair_api:router", under=("/api/v1/repairs",)),
     ),
@@ -13,4 +14,5 @@ FEATURE = Feature(
         Command("run repair", "cli:app"),
         Command("run outstanding", "cli:outstanding"),
     ),
+    pages=("work", "catch_up", "dead_letters"),
 )

@@ -197,7 +197,7 @@ def outstanding(
     until: Until = "",
 ) -> None:
     """List the failed and missed work that has not been repaired, newest first."""
-    page = listing.client.list_work(
+    page = listing.client.work.list(
         job=jobs,
         tag=tags,
         namespace=namespace,

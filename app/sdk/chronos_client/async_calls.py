@@ -3615,6 +3615,85 @@ class AsyncVaults(AsyncKind["types.VaultRequest", "types.VaultRequestPatch", "ty
     ask = test  # the former name
 
 
+class AsyncWork(AsyncAsking):
+    """The methods of `client.work`."""
+
+    async def read_grid(
+        self,
+        *,
+        q: str | None = None,
+        tag: Sequence[str] | None = None,
+        target: str | None = None,
+        namespace: str | None = None,
+        days: int | None = None,
+        through: str | None = None,
+        unfinished: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkGrid:
+        """Count the work of jobs by state, for each date in their own time zones.
+
+        Args:
+            q: A job's namespace/name, or a part of it. Includes its chain.
+            tag: Only jobs with all of these tags.
+            target: Only jobs with this host:port or connection.
+            days: The number of days.
+            through: The last day. Default: the latest date in any job's zone.
+            unfinished: Only chains with failed, missed, open or queued work.
+            limit: The most jobs.
+        """
+        result: types.WorkGrid = await self._asks(
+            "GET",
+            "/api/v1/work/grid",
+            {
+                "q": q,
+                "tag": tag,
+                "target": target,
+                "namespace": namespace,
+                "days": days,
+                "through": through,
+                "unfinished": unfinished,
+                "limit": limit,
+            },
+        )
+        return result
+
+    async def list(
+        self,
+        *,
+        job: Sequence[str] | None = None,
+        tag: Sequence[str] | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        outstanding: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkList:
+        """List fire times, manual starts and events with their outcomes, newest first.
+
+        Args:
+            job: Only these jobs, by ID or name.
+            tag: Also the jobs with these tags.
+            since: A duration before now, a time, or a date in each job's zone.
+            until: The exclusive end. Default: now.
+            outstanding: Only work that has failed or was missed, until it is repaired.
+            limit: Maximum number of rows to return.
+        """
+        result: types.WorkList = await self._asks(
+            "GET",
+            "/api/v1/work",
+            {
+                "job": job,
+                "tag": tag,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+                "outstanding": outstanding,
+                "limit": limit,
+            },
+        )
+        return result
+
+
 class AsyncWorkflows(AsyncAsking):
     """The methods of `client.workflows`."""
 
@@ -4029,6 +4108,7 @@ class AsyncCalls(AsyncAsking):
         self.triggers = AsyncTriggers(asks, "triggers")
         self.users = AsyncUsers(asks, "users")
         self.vaults = AsyncVaults(asks, "vaults")
+        self.work = AsyncWork(asks)
         self.workflows = AsyncWorkflows(asks)
 
     async def import_history(
@@ -4386,42 +4466,6 @@ class AsyncCalls(AsyncAsking):
                 "q": q,
                 "status": status,
                 "lanes": lanes,
-            },
-        )
-        return result
-
-    async def list_work(
-        self,
-        *,
-        job: Sequence[str] | None = None,
-        tag: Sequence[str] | None = None,
-        namespace: str | None = None,
-        since: str | None = None,
-        until: str | None = None,
-        outstanding: bool | None = None,
-        limit: int | None = None,
-    ) -> types.WorkList:
-        """List fire times, manual starts and events with their outcomes, newest first.
-
-        Args:
-            job: Only these jobs, by ID or name.
-            tag: Also the jobs with these tags.
-            since: A duration before now, a time, or a date in each job's zone.
-            until: The exclusive end. Default: now.
-            outstanding: Only work that has failed or was missed, until it is repaired.
-            limit: Maximum number of rows to return.
-        """
-        result: types.WorkList = await self._asks(
-            "GET",
-            "/api/v1/work",
-            {
-                "job": job,
-                "tag": tag,
-                "namespace": namespace,
-                "since": since,
-                "until": until,
-                "outstanding": outstanding,
-                "limit": limit,
             },
         )
         return result

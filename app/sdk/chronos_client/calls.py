@@ -3565,6 +3565,85 @@ class Vaults(Kind["types.VaultRequest", "types.VaultRequestPatch", "types.Vault"
     ask = test  # the former name
 
 
+class Work(Asking):
+    """The methods of `client.work`."""
+
+    def read_grid(
+        self,
+        *,
+        q: str | None = None,
+        tag: Sequence[str] | None = None,
+        target: str | None = None,
+        namespace: str | None = None,
+        days: int | None = None,
+        through: str | None = None,
+        unfinished: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkGrid:
+        """Count the work of jobs by state, for each date in their own time zones.
+
+        Args:
+            q: A job's namespace/name, or a part of it. Includes its chain.
+            tag: Only jobs with all of these tags.
+            target: Only jobs with this host:port or connection.
+            days: The number of days.
+            through: The last day. Default: the latest date in any job's zone.
+            unfinished: Only chains with failed, missed, open or queued work.
+            limit: The most jobs.
+        """
+        result: types.WorkGrid = self._asks(
+            "GET",
+            "/api/v1/work/grid",
+            {
+                "q": q,
+                "tag": tag,
+                "target": target,
+                "namespace": namespace,
+                "days": days,
+                "through": through,
+                "unfinished": unfinished,
+                "limit": limit,
+            },
+        )
+        return result
+
+    def list(
+        self,
+        *,
+        job: Sequence[str] | None = None,
+        tag: Sequence[str] | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        outstanding: bool | None = None,
+        limit: int | None = None,
+    ) -> types.WorkList:
+        """List fire times, manual starts and events with their outcomes, newest first.
+
+        Args:
+            job: Only these jobs, by ID or name.
+            tag: Also the jobs with these tags.
+            since: A duration before now, a time, or a date in each job's zone.
+            until: The exclusive end. Default: now.
+            outstanding: Only work that has failed or was missed, until it is repaired.
+            limit: Maximum number of rows to return.
+        """
+        result: types.WorkList = self._asks(
+            "GET",
+            "/api/v1/work",
+            {
+                "job": job,
+                "tag": tag,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+                "outstanding": outstanding,
+                "limit": limit,
+            },
+        )
+        return result
+
+
 class Workflows(Asking):
     """The methods of `client.workflows`."""
 
@@ -3979,6 +4058,7 @@ class Calls(Asking):
         self.triggers = Triggers(asks, "triggers")
         self.users = Users(asks, "users")
         self.vaults = Vaults(asks, "vaults")
+        self.work = Work(asks)
         self.workflows = Workflows(asks)
 
     def import_history(
@@ -4328,42 +4408,6 @@ class Calls(Asking):
                 "q": q,
                 "status": status,
                 "lanes": lanes,
-            },
-        )
-        return result
-
-    def list_work(
-        self,
-        *,
-        job: Sequence[str] | None = None,
-        tag: Sequence[str] | None = None,
-        namespace: str | None = None,
-        since: str | None = None,
-        until: str | None = None,
-        outstanding: bool | None = None,
-        limit: int | None = None,
-    ) -> types.WorkList:
-        """List fire times, manual starts and events with their outcomes, newest first.
-
-        Args:
-            job: Only these jobs, by ID or name.
-            tag: Also the jobs with these tags.
-            since: A duration before now, a time, or a date in each job's zone.
-            until: The exclusive end. Default: now.
-            outstanding: Only work that has failed or was missed, until it is repaired.
-            limit: Maximum number of rows to return.
-        """
-        result: types.WorkList = self._asks(
-            "GET",
-            "/api/v1/work",
-            {
-                "job": job,
-                "tag": tag,
-                "namespace": namespace,
-                "since": since,
-                "until": until,
-                "outstanding": outstanding,
-                "limit": limit,
             },
         )
         return result

@@ -11250,11 +11250,47 @@ class Work(TypedDict):
     completed_at: str | None
 
 
+class WorkCell(TypedDict):
+    """A job's work on one day."""
+
+    state: Literal["failed", "missed", "open", "queued", "skipped", "repaired", "succeeded"] | None
+    """The worst state; null without work. `queued` work waits for its turn in a repair, and
+    `repaired` work succeeded in a repeat or a backfill, or was marked as done.
+    """
+    counts: dict[str, int]
+    """The number of pieces of work in each state, worst first."""
+
+
+class WorkGrid(TypedDict):
+    """Jobs by days. Chains come first, each in the order of its dependencies."""
+
+    days: list[str]
+    jobs: list[WorkRow]
+    cells: list[WorkCell]
+    """Each distinct cell, once."""
+    total: int
+    """The number of matching jobs, including those beyond `limit`."""
+
+
 class WorkList(TypedDict):
     """Pieces of work, newest first."""
 
     work: list[Work]
     more: bool
+
+
+class WorkRow(TypedDict):
+    """A job's row in the grid."""
+
+    job_id: str
+    job: str
+    timezone: str
+    chain: int
+    """The same for all jobs that dependencies connect."""
+    depth: int
+    """The length of the longest path of upstream jobs in the grid."""
+    cells: list[int]
+    """For each day, an index into the grid's `cells`."""
 
 
 class WorkSelection(TypedDict):

@@ -212,20 +212,3 @@ def test_a_pause_does_not_end_another(module_pages: Pages) -> None:
     theirs = pauses.create({"scope": "all", "note": "theirs"})
     assert not press(at, "Pause for 1 hour").exception
     assert theirs in pauses.list()["pauses"]
-
-
-def test_a_backfill_ends_where_its_preview_ended(
-    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    jobs, ends = module_pages.client.jobs, []
-    start_backfill = type(jobs).start_backfill
-
-    def record_end(*args: Any, **options: Any) -> Any:
-        ends.append((backfill := start_backfill(*args, **options))["until"])
-        return backfill
-
-    at = module_pages.open("backfills.catch_up", job="default/load", **{"from": "3d ago"})
-    monkeypatch.setattr(type(jobs), "start_backfill", record_end)
-    press(at.selectbox(key="backfill_which").set_value("all").run(), "Start backfill")
-    (started,) = module_pages.client.backfills.list()["backfills"]
-    assert started["until"] == ends[0] != ends[1]

@@ -251,12 +251,11 @@ def test_an_exception_is_requested_from_the_policy_that_was_chosen(
 
 def test_the_backfill_that_was_shown_is_cancelled(module_pages: Pages) -> None:
     client = module_pages.client
-    at = module_pages.open("backfills.catch_up", job="default/load", **{"from": "2020-01-01 00:00"})
-    press(at.selectbox(key="backfill_which").set_value("all").run(), "Start backfill")
-    (shown,) = client.backfills.list()["backfills"]
+    client.jobs.start_backfill("default/load", {"from": "2020-01-01T00:00:00Z", "which": "all"})
+    shown = table_of(module_pages.open("work.work"), "repairs")
     job = client.jobs.create({"name": "later", "schedule": "@yearly", "webhook": {"url": URL}})
     client.jobs.start_backfill(job["id"], {"from": "2020-01-01T00:00:00Z", "which": "all"})
-    at.button(key=f"now_cancel_{shown['id']}").click().run()
+    press(shown.act("Cancel"), "Cancel 1 repair")
     states = {row["job_name"]: row["state"] for row in client.backfills.list()["backfills"]}
     assert states == {"default/load": "cancelled", "default/later": "running"}
 

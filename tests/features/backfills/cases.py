@@ -11,7 +11,3 @@ CASES = {
 }
 
 WITHOUT_INPUT = ("list_backfills", "list_missed")
-
-PAGES = [
-    ("backfills.catch_up", {}),
-]

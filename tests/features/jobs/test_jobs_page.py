@@ -316,15 +316,7 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
         )
         node.client.pauses.jobs({"scope": f"job:{job['id']}"})
     assert table_of(node.pages.open("pauses.pauses", ns="east"), "pauses")["Scope"] == ["east/held"]
-    page = "backfills.catch_up"
-    assert table_of(node.pages.open(page, ns="east"), "backfills_table")["Job"] == ["east/held"]
-    assert node.pages.open(page, job="west/held").selectbox(key="backfill_job").value == "west/held"
-
-
-def test_a_missed_ping_is_not_offered_for_backfilling(node: PageNode) -> None:
-    missed = [{"namespace": "default", "is_heartbeat": True}]
-    with node.overriding("GET", "missed", answer({"missed": missed, "fires": 1, "more": False})):
-        assert "None. A run is missed if" in texts(node.pages.open("backfills.catch_up"))
+    assert table_of(node.pages.open("work.work", ns="east"), "repairs")["Work"] == ["east/held"]
 
 
 def test_an_interval_heartbeat_shows_its_next_ping_and_no_offset(node: PageNode) -> None:

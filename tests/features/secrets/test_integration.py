@@ -388,7 +388,7 @@ def pages(node: Node) -> Iterator[tuple[str, bytes]]:
         for run_id in refused.values()
         for name in ("executions.execution", "replay.replay")
     ]
-    to_open += [(f"{name}.{name}", "") for name in ("executions", "dead_letters", "notifications")]
+    to_open += [(f"{name}.{name}", "") for name in ("executions", "work", "notifications")]
     with closing(ApiClient(node.url)) as client:
         for name, identity in to_open:
             page = Pages(client).open(name, id=identity)  # type: ignore[arg-type]

@@ -9,4 +9,6 @@ CASES = {
     "cancel_repair": Case("repairs/$new_repair"),
 }
 
-WITHOUT_INPUT = ("list_work", "list_repairs")
+WITHOUT_INPUT = ("list_work", "list_repairs", "read_work_grid")
+
+PAGES = [("work.work", {}), ("work.work", {"work_view": "List"})]

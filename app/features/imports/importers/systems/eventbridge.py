@@ -35,7 +35,7 @@ _DEFAULT_RETRIES: Final = 185
 _ATTEMPTS_MAX: Final = 100
 _RETRIES_REMARK: Final = (
     f"EventBridge's default of {_DEFAULT_RETRIES} retries becomes {_ATTEMPTS_MAX} "
-    "attempts, after which the run goes to the Dead letters page"
+    "attempts, after which the run is listed on the Work page"
 )
 _STATES: Final = {
     "ENABLED": True,

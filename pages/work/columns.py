@@ -1,0 +1,57 @@
+"""The table that all lists of work share."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from operator import itemgetter
+from typing import Any, Final
+
+from app.console.session import Console
+from app.console.table import Cell, Column, Item, Link, badge, lines, table, text
+from app.console.widgets.format import clock, localize_timestamps
+
+Row = Mapping[str, Any]
+"""Any document that has the fields of `WorkIdentity` and a reason."""
+_COLORS: Final = {"succeeded": "green", "repaired": "green", "open": "blue", "missed": "orange"}
+
+
+def state_badge(state: str) -> Cell:
+    """Return the badge for the state of work, or of a repair."""
+    return badge("in progress" if state == "open" else state, _COLORS.get(state, ""))
+
+
+def work_table(
+    console: Console, rows: Sequence[Row], *columns: Column[Row], key: str, **options: Any
+) -> None:
+    """Show each piece of work with its job, its local time, some other columns and its reason."""
+    shown: list[Column[Row]] = [
+        Column("Job", _job, order=itemgetter("job")),
+        Column("Due", _due, order=itemgetter("scheduled_time")),
+        *columns,
+    ]
+    if any(row["reason"] for row in rows):
+        shown.append(Column("Reason", _reason, style="prose"))
+    table(console, rows, shown, key=key, noun="item", identify=_identify, **options)
+
+
+def _identify(row: Row) -> Item:
+    at = row["scheduled_time"]
+    selection = {"job": row["job_id"], "at": at, "through": row.get("last_fire_time") or at}
+    return Item(row["work"], f"{row['job']} at {clock(at, row['timezone'])}", seen=selection)
+
+
+def _job(row: Row) -> Cell:
+    namespace, _, name = row["job"].partition("/")
+    link = Link("execution", {"id": row["execution_id"]}) if row.get("execution_id") else None
+    return lines(text(name or "(deleted job)", link), namespace)
+
+
+def _due(row: Row) -> Cell:
+    zone, last = row["timezone"], row.get("last_fire_time")
+    return lines(
+        clock(row["scheduled_time"], zone), f"to {clock(last, zone)} {zone}" if last else zone
+    )
+
+
+def _reason(row: Row) -> Cell:
+    return localize_timestamps(row["reason"], row["timezone"])

@@ -1,0 +1,94 @@
+"""What the pages of runs and jobs say about their work: whether it is done, and how to do it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any
+
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.widgets.format import clock, plain
+from app.console.widgets.live import live
+from engine.core.english import counted
+from pages.work.repair import RepairDraft, repair_dialog
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+
+def read_work(console: Console, run_id: str) -> types.Work | None:
+    """Return the present outcome of a run's work, or None if it has none of its own."""
+    try:
+        return console.client.executions.read_work(run_id)
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+        return None
+
+
+def is_handled(work: types.Work | None) -> bool:
+    """Return whether work is done or being done, so that another run would repeat it."""
+    return work is not None and work["outcome"] in ("succeeded", "open")
+
+
+def can_repair(work: types.Work | None) -> bool:
+    """Return whether work is a lost fire time of a job that still exists."""
+    if work is None or not work["job"]:
+        return False
+    return work["kind"] == "fire_time" and work["outcome"] in ("failed", "missed")
+
+
+def work_banner(console: Console, run: Mapping[str, Any], work: types.Work | None) -> None:
+    """Name the later run that has taken over a run's work. Redraw the page when that changes."""
+    if work is None:
+        return
+
+    def draw() -> None:
+        if read_work(console, run["id"]) != work:
+            st.rerun()
+        if (other := work["execution_id"]) == run["id"]:
+            return
+        ended = clock(work["completed_at"], console.zone_of(work))
+        text = {
+            "succeeded": f":green[:material/check_circle: **Repaired**] by a later run at {ended}.",
+            "open": ":blue[:material/autorenew: **Being repaired**] by a later run.",
+        }.get(work["outcome"], f"**Not repaired.** A later run ended as {work['outcome']}.")
+        with st.container(border=True, horizontal=True, vertical_alignment="center"):
+            st.markdown(f"{text} {plain(work['reason'])}", width="content")
+            console.link("Open that run", "execution", id=other)
+
+    namespace, _, name = work["job"].partition("/")
+    live("run_work", draw, events={"q": name or None, "namespace": namespace or None})
+
+
+def repair_button(console: Console, work: types.Work | None, *, is_primary: bool = True) -> None:
+    """Offer the repair of a lost fire time."""
+    if not (work and can_repair(work)):
+        return
+    if st.button("Repair", type="primary" if is_primary else "secondary", icon=":material/build:"):
+        at, last = work["scheduled_time"], work["last_fire_time"] or ""
+        selection: types.WorkSelection = {"job": work["job_id"], "at": at, "through": last}
+        repair_dialog(console, RepairDraft({"selection": [selection]}))
+
+
+def offer_repair(console: Console, job: Mapping[str, Any]) -> None:
+    """Warn that a manual run does not make up for a job's outstanding fire times."""
+    if not console.may("execution:read", job["namespace"]):
+        return
+    try:
+        listed = console.client.work.list(job=[job["id"]], since="30d", outstanding=True)
+    except ApiError:  # the job can be run without its history
+        st.caption("Whether this job has outstanding work cannot be checked at the moment.")
+        return
+    if not (lost := [*filter(can_repair, listed["work"])]):
+        return
+    fires = counted(sum(work["fires"] for work in lost), "fire time is", "fire times are")
+    st.warning(
+        f"**{'At least ' if listed['more'] else ''}{fires} outstanding** since {lost[-1]['date']}. "
+        "A manual run uses today's date. A repair runs each fire time for its own date."
+    )
+    if console.may("execution:replay", job["namespace"]):
+        console.link("Repair instead", "work", work_q=lost[0]["job"], repair=job["id"])
