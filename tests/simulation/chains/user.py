@@ -5,20 +5,13 @@ from __future__ import annotations
 import asyncio
 
 from app.features.calendars.writes import CalendarWrites
-from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.schemas import RepairRequest
-from app.features.work.selection import with_downstream
 from app.features.work.writes import RepairWrites
-from app.writes.gate import Gate
-from app.writes.refused import known_job
 from engine.core.clock import SECOND_US
-from engine.core.ids import Instant, repair_id
-from engine.model.runs.repair import Repair
 from tests.simulation.chains.scenario import edited_calendar
 from tests.simulation.mixes.scenario import Document
 from tests.simulation.node import START
-from tests.simulation.repairs.model import Intent
-from tests.simulation.repairs.user import OPERATOR, Operator
+from tests.simulation.repairs.user import Operator
 
 
 class ChainOwner(Operator):
@@ -40,36 +33,6 @@ class ChainOwner(Operator):
                 self._cancel: 1,
             }
         )
-
-    async def repair(
-        self, name: str, request: RepairRequest, since_us: Instant = START
-    ) -> RepairPlan:
-        """Plan a repair and start it. While faults are active, the plan may become outdated."""
-
-        async def start(gate: Gate, key: str) -> RepairPlan:
-            job, now_us = known_job(gate.view, f"default/{name}"), self._world.now_us
-            jobs = with_downstream(gate.view, [job], lambda _: request.downstream)
-            history, identity = self._history(gate), repair_id(key)
-            planner = RepairPlanner(gate.view, history, history, request, OPERATOR)
-            plan = planner.plan(jobs, {job.id: [(since_us, now_us + 1)]}, now_us)
-            repair = Repair(
-                id=identity,
-                items=plan.items,
-                namespaces=("default",),
-                planned_index=plan.index,
-                parallel=self._rng.choice((1, 10)),
-                note=request.note,
-                by=OPERATOR,
-            )
-            self._model.intents[identity] = Intent("mark" if request.mark_done else "repair")
-            if plan.items:
-                await asyncio.sleep(self._world.hostile * self._rng.choice((0, 0, 1.5)))
-                await gate.writer(RepairWrites).start(
-                    repair, plan.known.values(), actor=OPERATOR, request_id=key
-                )
-            return plan
-
-        return (await self.ask(start))[1]
 
     async def _repair_some(self) -> None:
         """Request a repair, sometimes twice, and go on without waiting for the response."""

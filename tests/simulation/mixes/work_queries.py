@@ -79,7 +79,16 @@ def work_last_done(runs, *, jobs, since):
     return [*latest.items()]
 
 
-QUERIES = (work_of_jobs, work_before, work_lost, work_last_done)
+def last_started_run(runs, *, job, work, run, since):
+    return [
+        (row["id"],)
+        for row in runs
+        if row["job_id"] == job and row["completed_at"] >= since and row["started_at"]
+        if row["id"] == run or row["work_key"] == work
+    ][-1:]
+
+
+QUERIES = (last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
 
 
 def _work(runs: list[Row]) -> list[Row]:

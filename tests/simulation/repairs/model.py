@@ -31,7 +31,7 @@ from tests.simulation.repairs.scenario import DEFAULT_SHOP
 Work = tuple[Any, ...]
 """A job with a fire time, or with the ID of a requested run, followed by (step, entry) pairs."""
 BY_HAND = ("start", "rerun", "resume")
-REPAIRS = ("redrive", "resume", "backfill", "step again")
+REPAIRS = ("redrive", "resume", "backfill", "repair", "step again")
 """The kinds of run that must leave finished work alone."""
 
 
@@ -158,7 +158,7 @@ class Model:
     def _new_run(self, execution: Execution, entry: Committed) -> Run:
         identity, job, fire_us = execution.id, execution.job_id, execution.scheduled_us
         usual = Intent("redrive" if execution.replay_of else execution.trigger.value)
-        kind, shop = self.intents.get(execution.backfill or identity, usual)
+        kind, shop = self.intents.get(execution.backfill or execution.repair or identity, usual)
         work = (job, identity if kind in ("start", "event") else fire_us)
         run = Run(identity, job, kind, work, fire_us, entry.index, entry.at, shop=shop)
         if part := execution.part:
@@ -170,6 +170,8 @@ class Model:
         elif execution.replay_of:
             run.original = original = self.runs[execution.replay_of]
             run.work, run.fire_us, run.shop = original.work, original.fire_us, original.shop
+            if kind == "repair" and original.kind == "schedule":  # a skip may have many fire times
+                run.work, run.fire_us = work, fire_us
         if run.original and run.kind in REPAIRS:
             run.steps = dict(run.original.steps)
         return run

@@ -14,14 +14,19 @@ from app.features.backfills.writes import BackfillWrites
 from app.features.dead_letters.selection import find_dead_letters, plan_redrive
 from app.features.dead_letters.writes import RedriveWrites
 from app.features.pauses.writes import PauseWrites
+from app.features.work.planning import RepairPlan, RepairPlanner
+from app.features.work.schemas import RepairRequest
+from app.features.work.selection import with_downstream
+from app.features.work.writes import RepairWrites
 from app.features.workflows.resume import ResumePlanner
 from app.writes.gate import Gate
 from app.writes.refused import known_job
 from engine.core.clock import SECOND_US, rfc3339
-from engine.core.ids import backfill_id, redrive_id, requested_execution_id
+from engine.core.ids import Instant, backfill_id, redrive_id, repair_id, requested_execution_id
 from engine.model.runs.backfill_document import parse_backfill
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
+from engine.model.runs.repair import Repair
 from engine.model.workflows.workflow_document import as_job
 from tests.simulation.mixes.history import MemoryHistory
 from tests.simulation.mixes.scenario import HOST, Document
@@ -61,6 +66,7 @@ class Operator(User):
             self._redrive: 3,
             self._resume_run: 6,
             self._backfill: 3,
+            self._repair: 8 * (self._world.seed % 10 >= 8),
             self._mark_done: 2,
             self._cancel: 1,
             self._pause: 3,
@@ -190,6 +196,40 @@ class Operator(User):
         if "resume that run first" in str(result):  # the operator insists
             await self.backfill(job_id, "failed")
             await self.backfill(job_id, "skipped")
+
+    async def _repair(self) -> None:
+        if run := self._ended_run(lambda run: not run.parent and run.status != "success"):
+            await self.repair(self._documents[run.job]["name"], RepairRequest(downstream=True))
+
+    async def repair(
+        self, name: str, request: RepairRequest, since_us: Instant = START
+    ) -> RepairPlan:
+        """Plan a repair and start it. While faults are active, the plan may become outdated."""
+
+        async def start(gate: Gate, key: str) -> RepairPlan:
+            job, now_us = known_job(gate.view, f"default/{name}"), self._world.now_us
+            jobs = with_downstream(gate.view, [job], lambda _: request.downstream)
+            history, identity = self._history(gate), repair_id(key)
+            planner = RepairPlanner(gate.view, history, history, request, OPERATOR)
+            plan = planner.plan(jobs, {job.id: [(since_us, now_us + 1)]}, now_us)
+            repair = Repair(
+                id=identity,
+                items=plan.items,
+                namespaces=("default",),
+                planned_index=plan.index,
+                parallel=self._rng.choice((1, 10)),
+                note=request.note,
+                by=OPERATOR,
+            )
+            self._model.intents[identity] = Intent("mark" if request.mark_done else "repair")
+            if plan.items:
+                await asyncio.sleep(self._world.hostile * self._rng.choice((0, 0, 1.5)))
+                await gate.writer(RepairWrites).start(
+                    repair, plan.known.values(), actor=OPERATOR, request_id=key
+                )
+            return plan
+
+        return (await self.ask(start))[1]
 
     # ---- jobs -----------------------------------------------------------------------------------
 
