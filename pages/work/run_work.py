@@ -53,11 +53,11 @@ def work_banner(console: Console, run: Mapping[str, Any], work: types.Work | Non
             return
         ended = clock(work["completed_at"], console.zone_of(work))
         text = {
-            "succeeded": f":green[:material/check_circle: **Repaired**] by a later run at {ended}.",
-            "open": ":blue[:material/autorenew: **Being repaired**] by a later run.",
-        }.get(work["outcome"], f"**Not repaired.** A later run ended as {work['outcome']}.")
+            "succeeded": f":green[:material/check_circle: **Repaired**] by a later run at {ended}",
+            "open": ":blue[:material/autorenew: **Being repaired**] by a later run",
+        }.get(work["outcome"], f"**Not repaired.** A later run ended as {work['outcome']}")
         with st.container(border=True, horizontal=True, vertical_alignment="center"):
-            st.markdown(f"{text} {plain(work['reason'])}", width="content")
+            st.markdown(" · ".join(filter(None, (text, plain(work["reason"])))), width="content")
             console.link("Open that run", "execution", id=other)
 
     namespace, _, name = work["job"].partition("/")
@@ -91,4 +91,4 @@ def offer_repair(console: Console, job: Mapping[str, Any]) -> None:
         "A manual run uses today's date. A repair runs each fire time for its own date."
     )
     if console.may("execution:replay", job["namespace"]):
-        console.link("Repair instead", "work", work_q=lost[0]["job"], repair=job["id"])
+        console.link("Preview the repair", "work", work_q=lost[0]["job"], repair=job["id"])

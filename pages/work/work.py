@@ -8,9 +8,11 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.layout import header
-from app.console.widgets.live import live
+from app.console.widgets.live import PACE_S, showing_errors
 from app.console.widgets.time_range import DAY_PRESETS, time_range_control
+from engine.core.clock import SECOND_US, SystemClock
 from pages.work.grid import work_grid
 from pages.work.progress import repair_progress
 from pages.work.repair import RepairDraft, repair_dialog
@@ -25,6 +27,9 @@ PAGE = Page(
     needs="execution:read",
 )
 VIEWS: Final = ("Grid", "List")
+SLOW_US: Final = 2 * SECOND_US
+SLOW_PACE_S: Final = 30.0
+"""The interval between refreshes that take longer than `SLOW_US`, so that they spare the node."""
 
 
 def render(console: Console) -> None:
@@ -51,15 +56,22 @@ def render(console: Console) -> None:
             "Only jobs with unfinished work", key="work_unfinished", bind="query-params"
         )
 
-    def draw() -> None:
-        with st.container():
-            if view == "Grid":
-                work_grid(console, jobs, period.current(), unfinished=is_unfinished)
-            else:
-                outstanding_list(console, jobs, period.current())
-        repair_progress(console)
+    @st.fragment(key="work_live", run_every=SLOW_PACE_S)
+    def content() -> None:
+        clock = SystemClock()
+        started_us = clock.monotonic_us()
+        with st.container(), showing_errors():
+            with st.container():
+                if view == "Grid":
+                    work_grid(console, jobs, period.current(), unfinished=is_unfinished)
+                else:
+                    outstanding_list(console, jobs, period.current())
+            repair_progress(console)
+        is_slow = clock.monotonic_us() - started_us > SLOW_US
+        events = {"namespace": console.namespace or None}
+        redraw_on_changes("work_changes", pace_s=SLOW_PACE_S if is_slow else PACE_S, filters=events)
 
-    live("work_live", draw, events={"namespace": console.namespace or None}, every="30s")
+    content()
     if job := st.query_params.pop("repair", None):  # from Run now
         repair_dialog(console, RepairDraft({"jobs": [job], "since": period.since or ""}))
 

@@ -25,6 +25,7 @@ from app.console.widgets.run_inputs import run_button_with_inputs
 from app.console.widgets.started_by import started_by
 from pages.jobs.review import review_notice
 from pages.triggers.job_trigger import new_trigger_button
+from pages.work.run_work import offer_repair
 from pages.workflows.definition import workflow_graph, workflow_versions
 from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor
 from pages.workflows.grid import runs_grid
@@ -142,6 +143,8 @@ def _workflow(console: Console, workflow: types.Workflow) -> None:
             if console.may("job:trigger", namespace):
                 _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
         review_notice(console, workflow)
+        if runs.open and workflow["schedule"] != MANUALLY:
+            offer_repair(console, workflow)
         started_by(console, workflow)
         if not draft:  # the editor checks the unsaved text instead
             show_missing_prerequisites(console, workflow)

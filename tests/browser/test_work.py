@@ -25,7 +25,7 @@ def test_days_of_a_chain_are_run_and_repaired(node, console, page):
     grid_url = f"{console}/work?since=2025-03-01&until=2025-03-21"
     navigate(page, grid_url)
     cell("extract", 10).drag_to(cell("load", 12))
-    expect(page.get_by_text("6 days selected")).to_be_visible()
+    expect(page.get_by_text("6 cells selected")).to_be_visible()
     for key in ("Escape", "ArrowUp", "Space"):
         page.keyboard.press(key)
     button("Repair").click()

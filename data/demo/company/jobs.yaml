@@ -152,16 +152,17 @@ schedule: "@every 24h"
 dispatch: {type: heartbeat, heartbeat: {grace: 30m}}
 tags: {demo-tour: failure}
 ---
-name: warehouse-vacuum
-namespace: demo-data
-description: Reclaims space in the warehouse. Disabled, because nodes run no commands by default.
-dispatch: {type: command, command: {run: echo "vacuumdb --analyze warehouse"}}
-enabled: false
----
 name: orders-load
 namespace: demo-data
 description: Loads yesterday's orders into the warehouse. Disabled, because nodes run no commands by default.
 dispatch: {type: command, command: {run: 'echo "rows=0" >> "$CHRONOS_OUTPUT"'}}
+enabled: false
+---
+name: warehouse-vacuum
+namespace: demo-data
+description: Reclaims space in the warehouse. Disabled, because nodes run no commands by default.
+dispatch: {type: command, command: {run: echo "vacuumdb --analyze warehouse"}}
+dependencies: {depends_on: [orders-load], condition: all_complete}
 enabled: false
 ---
 name: nightly-sales

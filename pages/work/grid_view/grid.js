@@ -1,7 +1,7 @@
 // The grid of jobs by days. Only the rows in view are in the document.
 // A position is [row, column], where -1 is the header that stands for all rows or all columns.
 const ROW_PX = 28
-const SPARE_ROWS = 4
+const SPARE_ROWS = 2
 const LABELS = {
   succeeded: "succeeded",
   repaired: "repaired",
@@ -159,7 +159,7 @@ class Grid {
   }
 
   summary({ size, lost, last }) {
-    if (size > 1) return `${counted(size, "day")} selected · ${number(lost)} outstanding`
+    if (size > 1) return `${counted(size, "cell")} selected · ${number(lost)} outstanding`
     if (size) {
       const job = this.jobs[last[0]]
       return `${job.job} on ${this.days[last[1]]}: ${this.texts[job.cells[last[1]]]}`

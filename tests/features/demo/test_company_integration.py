@@ -75,6 +75,9 @@ def test_views_within_tabs_have_content(node: Node) -> None:
     assert [job["state"] for job in get(node, "templates/instances")["instances"]] == ["upgradable"]
     assert wait_for(lambda: get(node, "reports/written")["reports"])
     assert len(get(node, "triggers/demo-shop/new-orders/-/events")["events"]) == 6
+    grid = get(node, "work/grid?q=orders-load")
+    upstream, _ = grid["jobs"]
+    assert "failed" in [grid["cells"][cell]["state"] for cell in upstream["cells"]]
     for name in ("demo-data/alerts-inbox", "demo-shop/fulfilment-api", "demo-finance/status-page"):
         assert wait_for(lambda name=name: get(node, f"bins/{name}/-/captures")["captures"])
 

@@ -154,7 +154,7 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     at = module_pages.open("executions.again", id=run)
     assert not [selectbox for selectbox in at.selectbox if selectbox.label == "Connection"]
     field(at, "text_area", "Body").set_value("three").run(timeout=30)
-    press(at, "Run with this change")
+    press(at, "Run anyway")
     replay = client.executions.read(module_pages.went[-1][1]["id"])
     assert replay["change"] == {"body": "three"}
     client.jobs.update(job_id, job | {"webhook": {"url": module_node.url}})
