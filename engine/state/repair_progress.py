@@ -78,6 +78,8 @@ def needed_work(state: State, repair: Repair, item: RepairItem) -> dict[str, lis
 
     def current(key: str) -> WorkRecord:
         work, other = state.work.records[key], repair.items.get(key)
+        if work.job_id == item.job_id:  # a manual run would leave a gap in the job's own work
+            work = structs.replace(work, stand_in=None)
         if other is None:
             return as_dependency(state, work)
         if other.state in (ItemState.WAITING, ItemState.RUNNING):

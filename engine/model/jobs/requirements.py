@@ -113,7 +113,8 @@ def judge_repair(job: Job, at: Instant, required: Mapping[str, Sequence[WorkReco
     upstream = dict(required)
     previous = upstream.pop(f"{job.namespace}/{job.name}", ())
     verdict = judge(job.spec.dependencies or Dependencies(depends_on=()), at, upstream)
-    return verdict if any(verdict) else judge_previous(job, at, previous)
+    own = judge_previous(job, at, previous)
+    return verdict if verdict.unmet or (verdict.awaits and not own.unmet) else own
 
 
 def outputs_of(required: Mapping[str, Sequence[WorkRecord]]) -> dict[str, dict[str, str]]:

@@ -133,3 +133,29 @@ async def test_an_upstream_that_is_due_just_after_its_dependent_gets_a_warning(
     await pipeline.add("extract", schedule)
     await pipeline.add("load", "0 2 * * *", dependencies=["extract"])
     assert ("after this job" in str(pipeline.last_response.headers)) == warns
+
+
+async def test_a_repair_does_not_plan_work_whose_previous_fire_time_is_left_undone(pipeline):
+    await pipeline.add_chain(wait_for_previous=True)
+    pipeline.failing = {"extract/11", "extract/12"}
+    pipeline.run_until("12 09:00")
+    pipeline.failing.clear()
+    repair = await pipeline.repair("extract", since="2027-03-12", downstream=True)
+    assert [work["code"] for work in repair["left_out"]] == ["blocked", "blocked"]
+    assert pipeline.done == ["extract/12"]
+
+
+async def test_in_a_repair_a_manual_run_does_not_replace_the_previous_fire_time(pipeline):
+    options = {"wait_for_previous": True, "timeout": "1h"}
+    await pipeline.add("load", "0 3 * * *", dependencies=options, concurrency="allow")
+    pipeline.failing = {"load/11"}
+    pipeline.run_until("12 01:00")
+    await pipeline.call("jobs/default/load/trigger", {})
+    pipeline.run_until("12 09:00")
+    pipeline.slow = {"load/11"}
+    await pipeline.repair("load", until="2027-03-12")
+    await pipeline.repair("load", since="2027-03-12")
+    assert pipeline.done == []
+    pipeline.slow, pipeline.failing = set(), set()
+    pipeline.settle()
+    assert pipeline.done == ["load/11", "load/12"]
