@@ -5,10 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from engine.core.durations import format_duration
-from engine.core.errors import Problem
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.dependencies import FIELD
 from engine.model.jobs.job import JobSpec
+from engine.model.runs.inputs import run_values_read
 from engine.state.view import View
+
+
+def check_upstream_names(spec: JobSpec) -> None:
+    """Refuse a job that reads the outputs of a job on which it does not depend."""
+    read = {str(path[1]) for path in run_values_read(spec) if path[0] == "upstream" and path[1:]}
+    known = {name.removeprefix(f"{spec.namespace}/") for name in spec.depends_on}
+    if unknown := read - known:
+        hint = 'add it, and write a name with - or / as run.upstream["NAME"]'
+        raise InvalidDocument(
+            [Problem(FIELD, f"{min(unknown)} is missing, but the job reads its outputs", hint)]
+        )
 
 
 def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterator[Problem]:

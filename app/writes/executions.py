@@ -365,15 +365,15 @@ class Executions:
             if was_done:
                 warn("this work had already succeeded, and is done a second time")
             return structs.replace(command, was_done=was_done)
-        deviation = deviation_of(
-            self._view, job, self._context(job, command).with_inputs(command.inputs)
-        )
+        manual = self._context(job, command).with_inputs(command.inputs)
+        latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0
+        deviation = deviation_of(self._view, job, manual, latest_us) if latest_us else None
         if deviation and (loss := self._view.loss(job.id)):
             warn(
                 f"its values differ from the {loss.outcome} run of {rfc3339(loss.fire_us)}; "
                 f"to make up for that, use chronosctl repair {job.namespace}/{job.name}"
             )
-        return structs.replace(command, deviation=deviation)
+        return structs.replace(command, deviation=deviation, latest_us=latest_us)
 
     def _request(self, job: Job, command: TriggerJob) -> Change | None:
         """Evaluate a run's request as the leader will, so that wrong inputs are refused at once.

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
-from app.writes.dependency_warnings import dependency_warnings
+from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, warn
@@ -330,6 +330,8 @@ class Jobs:
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        if spec.has_expressions:
+            check_upstream_names(spec)
         if spec.inputs or spec.is_workflow:
             from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
 

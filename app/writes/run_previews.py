@@ -36,10 +36,10 @@ def previewed_inputs(view: View, job: Job, context: RunContext) -> dict[str, Any
     return {name: shown_value(value) for name, value in inputs.items()}
 
 
-def deviation_of(view: View, job: Job, manual: RunContext) -> Deviation | None:
-    """Return how a manual run's values differ from those of its job's latest fire time."""
+def deviation_of(view: View, job: Job, manual: RunContext, fire_us: Instant) -> Deviation | None:
+    """Return how a manual run's values differ from those of one of its job's fire times."""
     has_values = manual.inputs or job.spec.has_expressions or job.spec.is_workflow
-    if not has_values or (fire_us := view.fires(job).last_before(manual.fire_us + 1)) is None:
+    if not has_values:
         return None
     latest = structs.replace(
         fire_time_context(view, job, fire_us), upstream=manual.upstream, work=manual.work

@@ -19,7 +19,6 @@ from engine.model.jobs.requirements import (
     judge_previous,
     latest_work,
     outputs_of,
-    previous_time,
     previous_work,
     required_work,
 )
@@ -55,8 +54,7 @@ def job_id_by_name(state: State, name: str) -> JobId:
 
 def as_dependency(state: State, work: WorkRecord) -> WorkRecord:
     """Return work as a dependent sees it, which also waits for a repeat and accepts a stand-in."""
-    if work.stand_in and work.status is not Status.SUCCESS:
-        work = structs.replace(work, run=work.stand_in[0], status=work.stand_in[1])
+    work = work.with_stand_in()
     if work.status in (Status.SUCCESS, Status.PENDING):
         return work
     if run := open_run(state, work.job_id, work.key):
@@ -75,7 +73,7 @@ def work_at(state: State, job_id: JobId, at: Instant) -> WorkRecord | None:
 
 def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]]:
     """Return the work of each upstream job that a fire time needs."""
-    required, previous_us = {}, previous_time(state.work.timeline_of(job.id), at)
+    required, own = {}, state.work.timeline_of(job.id)
     for name in job.spec.depends_on:
         job_id = job_id_by_name(state, name)
         latest, upstream = work_at(state, job_id, at), state.jobs.get(job_id)
@@ -83,11 +81,7 @@ def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]
             last_us = at if state.next_us.get(job_id) == at else at + 1
             required[name] = [unscheduled_work(job_id, at, last_us, "").opened()]
         elif upstream and state.records_work:
-            # An upstream without a schedule may also be started while the run waits.
-            until_us = at if upstream.spec.has_schedule else max(at, state.now)
-            works = required_work(
-                job, until_us, previous_us, upstream, state.work.timeline_of(job_id)
-            )
+            works = required_work(job, at, own, upstream, state.work.timeline_of(job_id))
             required[name] = [as_dependency(state, work) for work in works]
         else:
             required[name] = [latest]

@@ -9,6 +9,7 @@ from msgspec import UNSET, structs
 from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, open_work, range_key
 from engine.state import health
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
@@ -37,6 +38,7 @@ def record_skip(state: State, event: FiresSkipped) -> None:
         outcome=event.outcome,
         status=Status.SKIPPED,
         run=event.id,
+        reason_code=event.reason_code,
         decided_us=state.now,
         decided_index=state.applied_index,
         experiment=event.experiment,
@@ -70,7 +72,22 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
     )
     if is_usual and run.job_id not in ledger.losses and run.job_id not in ledger.timelines:
         state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
-        return
+    else:
+        _record_work(state, event, is_injected=is_injected)
+    if event.result and event.result.report:
+        _retain_outputs(state, event, event.result.report.outputs)
+
+
+def _retain_outputs(state: State, event: ExecutionEnded, outputs: dict[str, str]) -> None:
+    """Store the outputs of a job's latest success, in case the job gets its first dependent."""
+    run = event.execution
+    last = state.last_runs.get(run.job_id)
+    if outputs and event.status is _SUCCESS and last and last.scheduled_us == run.scheduled_us:
+        state.last_runs[run.job_id] = structs.replace(last, outputs=outputs)
+
+
+def _record_work(state: State, event: ExecutionEnded, *, is_injected: bool) -> None:
+    run = event.execution
     work = _result(state, event)
     if event.decides_work:
         _store(state, event, work)
@@ -97,7 +114,8 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
     work = open_work(run)
     before = state.work.records.get(work.key, work)
     is_in_use = work.cause in (Trigger.EVENT, Trigger.WORKFLOW) or not job.spec.has_schedule
-    has_outputs = event.status is _SUCCESS and job.id in state.awaited.users
+    has_waited = before.reason_code is Reason.DEPENDENCY or (run.waited and not run.is_repeat)
+    has_outputs = event.status is _SUCCESS and has_timeline(state, job.id)
     report = event.result.report if event.result and has_outputs else None
     return structs.replace(
         work,
@@ -109,6 +127,8 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
         experiment=run.failed_by,
         outputs=report.outputs if report else before.outputs if before.stand_in else {},
         stand_in=before.stand_in,
+        reason_code=event.reason_code,
+        released_us=run.planned_us if has_waited and run.started_us else before.released_us,
         while_disabled=is_in_use and not (run.is_reported or job.enabled),
     )
 

@@ -26,7 +26,7 @@ REASON_MAX: Final = 300
 _RESULTS: Final = {
     Outcome.SUCCEEDED: ItemState.SUCCEEDED,
     Outcome.FAILED: ItemState.FAILED,
-    Outcome.MISSED: ItemState.FAILED,
+    Outcome.MISSED: ItemState.BLOCKED,
     Outcome.SKIPPED: ItemState.CANCELLED,
 }
 
@@ -58,7 +58,7 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
     if work and work.decided_index > repair.planned_index:
         return becomes(_RESULTS[work.outcome], "it was repeated outside this repair", work.run)
     if item.action is Action.MARK_DONE:
-        return becomes(ItemState.RUNNING)
+        return becomes(ItemState.RUNNING, item.reason)
     verdict = judge_repair(job, item.fire_us, needed_work(state, repair, item))
     if verdict.unmet:
         return becomes(ItemState.BLOCKED, verdict.unmet)

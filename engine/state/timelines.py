@@ -53,7 +53,9 @@ def _known_work(state: State, job: Job) -> list[WorkRecord]:
             status=last.status,
             run=execution_id(job.id, job.generation, at),
         )
-        known.append(state.work.records.get(latest.key, latest))
+        known.append(
+            structs.replace(state.work.records.get(latest.key, latest), outputs=last.outputs or {})
+        )
     runs = (state.executions[key] for key in state.open_by_job.get(job.id, ()))
     return known + [
         open_work(run) for run in runs if not run.is_repeat and _counts(job, run.trigger)

@@ -75,7 +75,7 @@ def make_row(table, namespace, number):
     return {
         column.name: namespace if column.name == "namespace" else values.get(column.type, number)
         for column in table.columns
-    }
+    } | ({"trigger": "manual", "work_key": None} if table.name == "executions" else {})
 
 
 def export(folder, *, with_hidden):

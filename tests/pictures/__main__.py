@@ -136,7 +136,6 @@ def capture_target_outage(camera: Camera, node: Node, served: Services) -> None:
         for letter in letters
         if letter["attempts"] and WAREHOUSE in letter["target"]
     )
-    camera.take("dead-letters", "work?work_view=List")
     camera.take("replay", f"replay?id={failed}&step=4&breakpoint=3", height=760)
     camera.take("again", f"again?id={failed}", change_body)
     camera.take("search", "", search)
@@ -148,7 +147,7 @@ def outage(camera: Camera, node: Node) -> None:
     time.sleep(OUTAGE_S)
     node.start()
     wait_for(node.healthy, what="the node is back")
-    camera.take("catch-up", "work")
+    camera.take("work", "work")
 
 
 def states(node: Node) -> set[str]:

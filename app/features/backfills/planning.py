@@ -102,7 +102,7 @@ def plan_backfill(
     total = fires.count(request.since_us - 1, request.until_us - 1) if spans else 0
     if not total:
         reason = f"no fire time in the time range is {request.which}"
-        hint = "choose an earlier start, or use chronosctl repair --which incomplete"
+        hint = "choose an earlier start, or set which: all"
         raise InvalidDocument([Problem("from", left_out or reason, "" if left_out else hint)])
     first = fires.between(request.since_us - 1, request.until_us - 1, _PREVIEW_FIRES)
     usual_ms = usual_duration_ms(history, job.id)

@@ -11,7 +11,6 @@ from engine.core.clock import DAY_US
 from engine.core.ids import JobId
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable
-from engine.model.runs.outcome import Outcome
 from engine.scheduler.run_values import local_date
 from engine.state.view import View
 from engine.timing.zones import find_zone
@@ -27,13 +26,10 @@ def outstanding_lines(history: Readable, view: View, job_ids: Collection[JobId])
     history.wait_for(view.applied_index, HISTORY_WAIT_S)
     periods = dict.fromkeys(jobs, (view.now_us - DAYS * DAY_US, view.now_us + 1))
     dates = defaultdict[JobId, dict[str, None]](dict)
-    for work in read_work(
-        history, periods, outcomes=(Outcome.FAILED, Outcome.MISSED), most=WORK_MAX
-    ):
-        if work.is_outstanding:
-            zone = find_zone(jobs[work.job_id].spec.timezone)
-            first, last = local_date(zone, work.fire_us), local_date(zone, work.last_us)
-            dates[work.job_id][first if first == last else f"{first} to {last}"] = None
+    for work in read_work(history, periods, outstanding=True, most=WORK_MAX):
+        zone = find_zone(jobs[work.job_id].spec.timezone)
+        first, last = local_date(zone, work.fire_us), local_date(zone, work.last_us)
+        dates[work.job_id][first if first == last else f"{first} to {last}"] = None
     return [
         _line(f"{jobs[key].namespace}/{jobs[key].name}", [*days]) for key, days in dates.items()
     ]

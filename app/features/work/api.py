@@ -21,9 +21,8 @@ from app.features.work.documents import (
 from app.features.work.selection import periods_of, select_jobs
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.work import read_work, work_of
-from engine.model.runs.context import Trigger
+from engine.model.runs.context import Trigger, first_context
 from engine.model.runs.execution import Execution
-from engine.model.runs.outcome import Outcome
 from engine.model.runs.work import WorkRecord, open_work
 
 router = ApiRouter(
@@ -57,10 +56,10 @@ async def list_work(
         services.history,
         periods,
         whole=() if outstanding else periods,
-        outcomes=(Outcome.FAILED, Outcome.MISSED) if outstanding else None,
+        outstanding=outstanding,
         most=limit + 1,
     )
-    works = {work.key: work for work in finished if work.is_outstanding or not outstanding}
+    works = {work.key: work for work in finished}
     for work in map(_open, open_runs):
         start_us, end_us = periods.get(work.job_id, (0, 0))
         is_listed = start_us <= work.fire_us < end_us and work.cause is not Trigger.WORKFLOW
@@ -75,11 +74,21 @@ async def list_work(
 async def read_execution_work(request: Request, execution_id: str) -> Reply[schemas.Work]:
     """Show the present outcome of a run's work, which a later repeat may have decided."""
     services = services_of(request)
-    job_id = (await find_execution(services, execution_id))["job_id"]
+    run = await find_execution(services, execution_id)
+    job_id = run["job_id"]
     open_runs = services.view.open_executions(job_id)
     await catch_up(services)
     contexts = await run_in_threadpool(contexts_of, services.history, [execution_id])
     context = contexts.get(execution_id)
+    if (
+        context
+        and context.stands_in_for
+        and not context.first_run
+        and run["outcome"] != "succeeded"
+    ):
+        context = first_context(
+            Trigger.SCHEDULE, job_id, "", int(context.stands_in_for.partition("@")[2])
+        )
     for work in map(_open, open_runs):
         if work.run == execution_id or (context and work.key == context.work):
             return fetched(request, work_document(services.view, work))

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 app = typer.Typer(help="Follow and cancel repairs.", no_args_is_help=True)
 
+DEFAULT_PERIOD: Final = "7d"
 POLL_S: Final = 0.5
 SHOWN_MAX: Final = 200
 _UNFINISHED: Final = ("waiting", "running")
@@ -43,7 +44,7 @@ def repair(
     jobs: Jobs = None,
     tags: Tags = None,
     namespace: Namespace = "",
-    since: Since = "7d",
+    since: Since = DEFAULT_PERIOD,
     until: Until = "",
     downstream: Annotated[
         bool, typer.Option("--downstream", help="Include the work that depends on this work.")
@@ -93,6 +94,8 @@ def repair(
     with connected(context) as client:
         data = client.repairs.start(request, dry_run=True)
         left_out = data["left_out"]
+        if since == DEFAULT_PERIOD:
+            _mention_older_work(client, jobs, tags, namespace)
         if dry_run or not data["items"]:
             show(data, output, _plan_lines(data))
         else:
@@ -115,6 +118,16 @@ def repair(
         raise typer.Exit(1)
 
 
+def _mention_older_work(
+    client: ApiClient, jobs: list[str] | None, tags: list[str] | None, namespace: str
+) -> None:
+    older = client.work.list(
+        job=jobs, tag=tags, namespace=namespace, since="90d", until=DEFAULT_PERIOD, outstanding=True
+    )["work"]
+    if older:
+        typer.echo(f"Older work is outstanding too; add --since {older[-1]['date']}", err=True)
+
+
 def _confirm(question: str) -> None:
     try:
         typer.confirm(question, abort=True, err=True)
@@ -127,9 +140,8 @@ def _plan_lines(plan: types.RepairDetail) -> list[str]:
     items, left_out = plan["items"], plan["left_out"]
     lines = ["Nothing can be started." if left_out else "Nothing is outstanding in this period."]
     if items:
-        heading = (
-            f"{counted(len(items), 'run')} of {counted(len(plan['jobs']), 'job')}, in this order:"
-        )
+        jobs = counted(len(plan["jobs"]), "job")
+        heading = f"{counted(len(items), 'piece')} of work in {jobs}, in this order:"
         lines = [
             heading,
             *_table(items[:SHOWN_MAX], "action", "inputs", "reason"),
@@ -140,10 +152,11 @@ def _plan_lines(plan: types.RepairDetail) -> list[str]:
     codes = {work["code"] for work in left_out}
     if "blocked" in codes:
         lines.append(
-            "Repair the upstream job with --downstream. If it was paused, add --which incomplete."
+            "Repair the upstream job with --downstream. If it was paused or disabled, add "
+            "--which incomplete, and give the first such day as --since."
         )
     if "needs_force" in codes:
-        lines.append("Check the target. Then add --force to run that work, or use --mark-done.")
+        lines.append("Check the target. Then add --force, or use chronosctl run mark-done.")
     return lines
 
 

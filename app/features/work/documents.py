@@ -15,10 +15,12 @@ from engine.state.view import View
 from engine.timing.zones import find_zone
 
 
-def work_identity(view: View, key: str, job_id: JobId, fire_us: Instant) -> schemas.WorkIdentity:
+def work_identity(
+    view: View, key: str, job_id: JobId, fire_us: Instant, zone: str = ""
+) -> schemas.WorkIdentity:
     """Return the fields that name a piece of work."""
     job = view.job(job_id)
-    zone = job.spec.timezone if job else "UTC"
+    zone = zone or (job.spec.timezone if job else "UTC")
     return {
         "work": key,
         "job_id": job_id,
@@ -75,7 +77,7 @@ def repair_document(view: View, repair: Repair) -> schemas.RepairDetail:
     """Return a repair with its items."""
     items: list[schemas.RepairItem] = [
         {
-            **work_identity(view, item.work, item.job_id, item.fire_us),
+            **work_identity(view, item.work, item.job_id, item.fire_us, item.timezone),
             "action": item.action.value,
             "state": item.state.value,
             "execution_id": item.run,

@@ -129,8 +129,17 @@ def _chains(jobs: Sequence[Job]) -> list[list[Job]]:
                 large.extend(small)
                 groups |= dict.fromkeys(map(_name, small), large)
     distinct = {group[0].id: group for group in groups.values()}.values()
-    chains = [in_dependency_order(group) if group[1:] else group for group in distinct]
+    chains = [_as_tree(group) if group[1:] else group for group in distinct]
     return sorted(chains, key=lambda chain: (len(chain) == 1, _name(chain[0])))
+
+
+def _as_tree(jobs: list[Job]) -> list[Job]:
+    """Order a chain so that each job is below its last upstream, with its own dependents."""
+    paths: dict[str, tuple[int, ...]] = {}
+    for position, job in enumerate(in_dependency_order(jobs)):
+        parent = max((paths.get(name, ()) for name in job.spec.depends_on), default=())
+        paths[_name(job)] = (*parent, position)
+    return sorted(jobs, key=lambda job: paths[_name(job)])
 
 
 def _search(chains: list[list[Job]], text: str) -> list[list[Job]]:
@@ -154,11 +163,13 @@ def _document(
 ) -> WorkGrid:
     jobs = [(number, job) for number, chain in enumerate(chains) for job in chain]
     indexes = defaultdict[Counts, int](count().__next__)
-    depths: dict[str, int] = {}
+    above: dict[str, tuple[int, int]] = {}
     listed: list[WorkRow] = []
     for number, job in jobs[:limit]:
-        depth = max((depths.get(name, -1) + 1 for name in job.spec.depends_on), default=0)
-        depths[_name(job)] = depth
+        _, depth = max(
+            (above[name] for name in job.spec.depends_on if name in above), default=(0, 0)
+        )
+        above[_name(job)] = len(listed), depth + 1  # its row, and the depth of its dependents
         listed.append(
             {
                 "job_id": job.id,

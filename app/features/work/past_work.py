@@ -22,10 +22,12 @@ from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.document import document_timing
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.runs.execution import Execution
+from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
 from engine.state.view import View
+from engine.timing.local_days import day_at
 from engine.timing.schedule import Span
+from engine.timing.zones import find_zone
 
 
 class _Change(NamedTuple):
@@ -78,6 +80,7 @@ class PastWork:
         for job in map(self._jobs.__getitem__, whole):
             for period, spec in self._unscheduled_periods(job):
                 self._add_fire_times(period, spec, most=None if is_complete else 1)
+        self._add_stand_ins()
 
     def of(self, job: Job) -> list[WorkRecord]:
         """Return a job's work, oldest first."""
@@ -103,6 +106,12 @@ class PastWork:
         rows = self._query("run_outputs", ids=runs) if runs else ()
         return {run: orjson.loads(text) for run, text in rows}
 
+    def _add_stand_ins(self) -> None:
+        since_us = min(start_us for start_us, _ in self._periods.values())
+        for job_id, key, run in self._query("stand_ins", jobs=[*self._jobs], since=since_us):
+            if work := self._records[job_id].get(key):
+                self._records[job_id][key] = structs.replace(work, stand_in=(run, Status.SUCCESS))
+
     def _add_period(self, job: Job, spans: Sequence[Span]) -> None:
         """Cover a job's own ranges, and the fire times that may depend on its upstreams' work."""
         for span in spans:
@@ -113,6 +122,8 @@ class PastWork:
                 end_us = self._view.fires(upstream).next_after(period[1]) or self._now_us
                 end_us = self._view.fires(job).next_after(end_us) or self._now_us
                 self._extend(job, period[0], min(end_us + DAY_US, self._now_us + 1))
+        if job.spec.dependencies and job.spec.dependencies.wait_for_previous:
+            self._extend(job, self._now_us, self._now_us + 1)
 
     def _add_dependencies(self, jobs: Sequence[Job]) -> set[JobId]:
         """Extend the periods to the earlier work that dependencies need, and return those jobs."""
@@ -194,6 +205,13 @@ class PastWork:
             for work in records.values()
             if work.cause.has_fire_time
         }
+        if not period.run:  # a day that has run under another schedule is not missing
+            zone = find_zone(spec.timezone)
+            times = (
+                work.fire_us for work in records.values() if work.run and work.cause.has_fire_time
+            )
+            days = {day_at(zone, at) for at in times if fires and schedule.next_after(at - 1) != at}
+            fires = [at for at in fires if day_at(zone, at) not in days]
         for fire_us in fires:
             original_us = self._view.original_time(job, fire_us) if is_current else fire_us
             if original_us not in originals:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from typing import Final, Literal, NamedTuple
@@ -10,6 +10,7 @@ from typing import Final, Literal, NamedTuple
 from msgspec import json, structs
 
 from app.api.problems import invalid
+from app.features.work.candidates import Candidate, find_candidates
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import in_dependency_order
@@ -22,23 +23,26 @@ from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.job import Guarantee, Job
-from engine.model.jobs.requirements import judge_repair, previous_time, previous_work, required_work
+from engine.model.jobs.job import Job
+from engine.model.jobs.requirements import (
+    Verdict,
+    judge_repair,
+)
 from engine.model.runs.context import RunContext, Trigger, first_context
 from engine.model.runs.execution import Status
-from engine.model.runs.inputs import takes_values
+from engine.model.runs.inputs import run_values_read, takes_values
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.repair import Action, RepairItem
-from engine.model.runs.work import WorkRecord, latest_index
+from engine.model.runs.work import WorkRecord
+from engine.model.workflows.workflow import graph_of, jobs_within
 from engine.state.view import View
 from engine.timing.schedule import Span
 
 HISTORY_WAIT_S: Final = 10.0
 PLAN_BYTES_MAX: Final = 8 << 20
 """The size of a plan with its inputs, events and outputs, which must fit in a log entry."""
-
-Required = dict[str, list[WorkRecord]]
+_DATES: Final = frozenset({("date",), ("previous_date",), ("original_date",)})
 
 
 class LeftOut(NamedTuple):
@@ -99,16 +103,14 @@ class RepairPlanner:
             now_us=now_us,
             is_complete=self._request.which != "outstanding",
         )
-        selected = [*self._select(past, jobs, spans)]
+        selected = [*find_candidates(self._view, past, jobs, spans, self._request)]
         if len(selected) > limits.REPAIR_WORK.maximum:
             reason = f"more than {limits.REPAIR_WORK.amount} are selected"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
         contexts = contexts_of(self._history, {work.run for _, work, _ in selected if work.run})
-        for job, work, required in selected:
-            self._add(job, work, required, self._context(past, job, work, contexts.get(work.run)))
-        self._add_outputs(
-            past, [required for job, _, required in selected if job.spec.reads_upstream]
-        )
+        for candidate in selected:
+            self._add(past, candidate, contexts.get(candidate.work.run))
+        self._add_outputs(past, selected)
         ordered = enumerate(sorted(plan.items.values(), key=lambda item: item.fire_us))
         plan.items = {item.work: structs.replace(item, position=index) for index, item in ordered}
         if len(json.encode((plan.items, plan.known))) > PLAN_BYTES_MAX:
@@ -116,203 +118,202 @@ class RepairPlanner:
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
         return plan
 
-    def _select(
-        self, past: PastWork, jobs: Sequence[Job], spans: Mapping[JobId, Sequence[Span]]
-    ) -> Iterator[tuple[Job, WorkRecord, Required]]:
-        """Yield the selected work with what it requires, after the work that it depends on."""
-        reached = set[str]()
-        for job in jobs:
-            upstream = {
-                name: (other, past.timeline(other))
-                for name in job.spec.depends_on
-                if (other := self._view.job(name))
-            }
-            own = past.timeline(job)
-            for work in past.of(job):
-                required = _required(job, work, own, upstream)
-                is_downstream = self._request.downstream and any(
-                    other.key in reached for name in upstream for other in required.get(name, ())
-                )
-                if is_downstream or any(
-                    start <= work.fire_us < end for start, end in spans.get(job.id, ())
-                ):
-                    reached.add(work.key)
-                    if self._is_selected(work):
-                        yield job, work, required
-                        if work.outcome is Outcome.SKIPPED:  # now the next fire time needs it
-                            own[latest_index(own, work.fire_us)] = structs.replace(
-                                work, outcome=Outcome.MISSED
-                            )
-
-    def _is_selected(self, work: WorkRecord) -> bool:
-        request = self._request
-        if work.cause is Trigger.WORKFLOW or work.reason_code is Reason.OTHER_REGION:
-            return False
-        if work.is_outstanding or work.outcome is Outcome.OPEN:
-            return True
-        if work.outcome is Outcome.SUCCEEDED and (request.which != "all" or request.mark_done):
-            return False
-        return request.which != "outstanding" and work.cause.has_fire_time
-
-    def _context(
-        self, past: PastWork, job: Job, work: WorkRecord, earlier: RunContext | None
-    ) -> RunContext:
-        """Return the context of the new run: that of the earlier one, or a new one for its time."""
-        is_repeat = earlier is not None and work.outcome is not Outcome.SUCCEEDED
-        if not (earlier and is_repeat and earlier.work == work.key):
-            cause, initiator = (
-                (Trigger.SCHEDULE, "") if is_repeat else (Trigger.BACKFILL, self._actor)
-            )
-            earlier = first_context(
-                cause, job.id, "", work.fire_us, original_us=work.original_us, initiator=initiator
-            )
-        if (
-            work.run
-            and not earlier.previous_us
-            and not (spec := past.spec_at(job, work.fire_us)).has_same_fire_times(job.spec)
-        ):
-            previous_us = self._view.fires_of(spec, job.id).last_before(work.fire_us) or 0
-            earlier = structs.replace(earlier, previous_us=previous_us, timezone=spec.timezone)
-        return earlier.for_repeat(work.run, self._actor) if is_repeat else earlier
-
-    def _add(self, job: Job, work: WorkRecord, required: Required, context: RunContext) -> None:
-        if self._request.mark_done or self._was_released(job, work, required):
-            required = {}
-        item: RepairItem | LeftOut = self._obstacle(job, work, required, context) or RepairItem(
+    def _add(self, past: PastWork, candidate: Candidate, earlier: RunContext | None) -> None:
+        job, work, _ = candidate
+        action, reason = self._action(candidate)
+        if action is Action.MARK_DONE or self._was_released(candidate):
+            candidate = candidate._replace(required={})
+        context = self._context(past, candidate, earlier)
+        item = self._obstacle(candidate, action, context) or RepairItem(
             work=work.key,
             job_id=job.id,
             fire_us=work.fire_us,
-            action=Action.MARK_DONE if self._request.mark_done else _action(job, work),
+            action=action,
             context=context,
             repeats=work.run if context.first_run else "",
             needs=tuple(
-                (name, tuple(other.key for other in works)) for name, works in required.items()
+                (name, tuple(other.key for other in works))
+                for name, works in candidate.required.items()
             ),
+            was_lost=work.outcome.is_loss,
+            timezone=context.timezone,
+            reason=reason,
         )
-        if (
-            isinstance(item, RepairItem)
-            and item.action in (Action.RESUME, Action.RUN)
-            and job.spec.is_workflow
-        ):
+        may_resume = job.spec.is_workflow and action in (Action.RESUME, Action.RUN)
+        if isinstance(item, RepairItem) and may_resume and not self._starts_afresh(candidate):
             item = self._with_checkpoint(job, work, item)
         if isinstance(item, LeftOut):
             self._plan.left_out.append(item)
-            return
-        self._plan.items[work.key] = item
-        self._plan.known |= {other.key: other for works in required.values() for other in works}
+        else:
+            self._plan.items[work.key] = item
+            self._plan.known |= {other.key: other for other in candidate.needs}
 
-    def _was_released(self, job: Job, work: WorkRecord, required: Required) -> bool:
+    def _action(self, candidate: Candidate) -> tuple[Action, str]:
+        """Return what to do about some work, and what a preview should say about that."""
+        job, work, _ = candidate
+        if self._request.mark_done:
+            return Action.MARK_DONE, ""
+        if work.outcome is Outcome.SUCCEEDED:
+            return Action.RUN_AGAIN, "it has already succeeded"
+        is_afresh, reason = self._starts_afresh(candidate), ""
+        if work.stand_in and not is_afresh:
+            # Any other job may have taken its date from the scheduled time, which did differ.
+            if run_values_read(job.spec) & _DATES and not any(self._verdict(candidate)):
+                return Action.MARK_DONE, f"the manual run {work.stand_in[0]} had the same values"
+            reason = f"the manual run {work.stand_in[0]} may have done this; if so, mark it as done"
+        elif not work.cause.has_fire_time:
+            reason = "started by hand or by an event"
+        if work.status is Status.SKIPPED:
+            return Action.RUN, reason
+        return Action.RESUME if job.spec.is_workflow and not is_afresh else Action.RERUN, reason
+
+    def _starts_afresh(self, candidate: Candidate) -> bool:
+        """Return whether earlier inputs and steps are void, as when upstream work is done again."""
+        if self._request.which == "all":
+            return candidate.work.cause.has_fire_time
+
+        def is_renewed(other: WorkRecord) -> bool:
+            if item := self._plan.items.get(other.key):
+                return item.action is not Action.MARK_DONE
+            is_later = (
+                other.outcome is Outcome.OPEN or other.decided_index > candidate.work.decided_index
+            )
+            return other.is_repeated and is_later and other.reason_code is not Reason.MARKED_DONE
+
+        return any(map(is_renewed, candidate.needs))
+
+    def _context(
+        self, past: PastWork, candidate: Candidate, earlier: RunContext | None
+    ) -> RunContext:
+        """Return the context of the new run: that of the earlier one, or a new one for its time."""
+        job, work, _ = candidate
+        is_repeat = earlier is not None and work.outcome is not Outcome.SUCCEEDED
+        if (
+            earlier
+            and is_repeat
+            and earlier.work == work.key
+            and not self._starts_afresh(candidate)
+        ):
+            context = earlier
+        else:
+            cause, initiator = (
+                (Trigger.SCHEDULE, "") if is_repeat else (Trigger.BACKFILL, self._actor)
+            )
+            context = first_context(
+                cause, job.id, "", work.fire_us, original_us=work.original_us, initiator=initiator
+            )
+        spec = past.spec_at(job, work.fire_us) if work.run and not context.previous_us else job.spec
+        if not spec.has_same_fire_times(job.spec):
+            previous_us = self._view.fires_of(spec, job.id).last_before(work.fire_us) or 0
+            context = structs.replace(context, previous_us=previous_us, timezone=spec.timezone)
+        return context.for_repeat(work.run, self._actor) if is_repeat else context
+
+    def _verdict(self, candidate: Candidate) -> Verdict:
+        """Judge the dependencies of some work, given the items that are planned before it."""
+
+        def expected(other: WorkRecord) -> WorkRecord:
+            item = self._plan.items.get(other.key)
+            if item and item.action is Action.MARK_DONE:
+                return structs.replace(other, status=Status.SUCCESS)
+            if item or other.key in self._repairs:
+                return other.opened()
+            return other if other.job_id == candidate.job.id else other.with_stand_in()
+
+        required = {name: [*map(expected, works)] for name, works in candidate.required.items()}
+        return judge_repair(candidate.job, candidate.work.fire_us, required)
+
+    def _was_released(self, candidate: Candidate) -> bool:
         """Return whether a scheduled run started although its dependencies now seem unmet.
 
         A manual run stood in for one, or the dependency was added later.
         """
-        others = [other for works in required.values() for other in works]
+        work = candidate.work
         is_unchanged = all(
             other.decided_index < work.decided_index and other.key not in self._plan.items
-            for other in others
+            for other in candidate.needs
         )
         has_started = work.outcome is Outcome.FAILED and not work.is_repeated
-        return (
-            has_started and is_unchanged and bool(judge_repair(job, work.fire_us, required).unmet)
-        )
+        return has_started and is_unchanged and bool(self._verdict(candidate).unmet)
 
     def _obstacle(
-        self, job: Job, work: WorkRecord, required: Required, context: RunContext
+        self, candidate: Candidate, action: Action, context: RunContext
     ) -> LeftOut | None:
+        job, work, _ = candidate
         if work.outcome is Outcome.OPEN:
             run = self._view.execution(work.run)
-            progress = f"waits for {run.waits_for}" if run and run.waits_for else "is in progress"
+            progress = f"already waits for {run.waits_for}" if run and run.waits_for else "is open"
             return LeftOut(work, "open", f"run {work.run} {progress}")
         if work.key in self._repairs:
             return LeftOut(work, "open", f"it is part of the repair {self._repairs[work.key]}")
-        if self._request.mark_done:
+        if action is Action.MARK_DONE:
             return None
+        for run in self._view.open_executions(job.id):
+            if run.full_context.stands_in_for == work.key and not run.full_context.deviation:
+                return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
         if job.spec.runs_elsewhere:
             return LeftOut(work, "cannot_run", "the job runs elsewhere; mark the work as done")
         if violation := self._view.residency_violation(job):
             return LeftOut(work, "cannot_run", violation)
         if context.is_partial and takes_values(job.spec):
             return LeftOut(work, "cannot_run", "its inputs or its event were not recorded")
-        expected = {
-            name: [
-                other.opened()
-                if other.key in self._plan.items or other.key in self._repairs
-                else other
-                for other in works
-            ]
-            for name, works in required.items()
-        }
-        if unmet := judge_repair(job, work.fire_us, expected).unmet:
+        if unmet := self._verdict(candidate).unmet:
             return LeftOut(work, "blocked", f"{unmet}, and is not part of this repair")
-        is_in_doubt = work.status in (Status.UNKNOWN, Status.CANCELLED)
-        if is_in_doubt and job.spec.guarantee is Guarantee.AT_MOST_ONCE and not self._request.force:
+        if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
         return None
+
+    def _repeats_effect(self, job: Job, work: WorkRecord, action: Action) -> bool:
+        """Return whether an `at_most_once` request could take effect for a second time."""
+        if job.spec.is_workflow:  # a resume has its own list of risks
+            senders = [
+                part
+                for step in graph_of(job).nodes
+                for part in jobs_within(job, step, self._view.job)
+            ]
+            had_effect = action in (Action.RERUN, Action.RUN_AGAIN)
+        else:
+            senders, had_effect = [job], work.status not in (Status.FAILED, Status.SKIPPED)
+        return bool(had_effect or work.stand_in) and any(
+            sender.spec.has_at_most_once_request for sender in senders
+        )
 
     def _with_checkpoint(
         self, job: Job, work: WorkRecord, item: RepairItem
     ) -> RepairItem | LeftOut:
         """Continue a workflow from its latest run, which may be a repeat that was cancelled."""
-        planner = ResumePlanner(self._view, self._history, self._queries)
+        parameters = {"job": job.id, "work": work.key, "run": work.run, "since": work.decided_index}
         with self._history.cursor() as db:
-            row = db.execute(
-                sql("last_started_run"),
-                {"job": job.id, "work": work.key, "run": work.run, "since": work.fire_us},
-            ).fetchone()
+            row = db.execute(sql("last_started_run"), parameters).fetchone()
         if row is None or (run := self._queries.execution(row[0])) is None:
             return structs.replace(item, action=Action.RUN)
         try:
-            resume = planner.plan(job, run)
+            resume = ResumePlanner(self._view, self._history, self._queries).plan(job, run)
         except InvalidDocument as error:
             return LeftOut(work, "cannot_run", str(error))
         if resume.risks and not self._request.force:
             return LeftOut(work, "needs_force", resume.risks[-1])
-        context = contexts_of(self._history, [run["id"]])[run["id"]].for_repeat(
-            run["id"], self._actor
-        )
+        earlier = contexts_of(self._history, [run["id"]])[run["id"]]
         return structs.replace(
             item,
             action=Action.RESUME,
             checkpoint=resume.checkpoint,
             repeats=run["id"],
-            context=context,
+            context=earlier.for_repeat(run["id"], self._actor),
         )
 
-    def _add_outputs(self, past: PastWork, requirements: list[Required]) -> None:
-        known = self._plan.known
-        latest = [works[-1] for required in requirements for works in required.values() if works]
-        read = [work for work in latest if work.key in known and work.outcome is Outcome.SUCCEEDED]
-        outputs = past.outputs([work.run for work in read])
+    def _add_outputs(self, past: PastWork, selected: list[Candidate]) -> None:
+        """Add their outputs to the records of the work that a planned run reads."""
+        known, runs = self._plan.known, {}
+        for job, _, required in selected:
+            for work in (works[-1] for works in required.values() if works):
+                if not (job.spec.reads_upstream and work.key in known):
+                    continue
+                if work.status is Status.SUCCESS and work.reason_code is not Reason.MARKED_DONE:
+                    runs[work.key] = work.run
+                elif work.stand_in:
+                    runs[work.key] = work.stand_in[0]
+        outputs = past.outputs([*runs.values()])
         known |= {
-            work.key: structs.replace(work, outputs=outputs.get(work.run, {})) for work in read
+            key: structs.replace(known[key], outputs=outputs.get(run, {}))
+            for key, run in runs.items()
         }
-
-
-def _required(
-    job: Job,
-    work: WorkRecord,
-    own: list[WorkRecord],
-    upstream: Mapping[str, tuple[Job, list[WorkRecord]]],
-) -> Required:
-    """Return the work that a fire time depends on. `own` and `upstream` have the timelines."""
-    if job.spec.dependencies is None or not work.cause.has_fire_time:
-        return {}
-    required, at, previous_us = {}, work.fire_us, previous_time(own, work.fire_us)
-    for name, (other, timeline) in upstream.items():
-        required[name] = required_work(job, at, previous_us, other, timeline)
-        if not other.spec.has_schedule and not required[name][-1].run:  # it may have started late
-            following = latest_index(own, at) + 1
-            late = [start for start in timeline if start.fire_us > at][:1]
-            if late and (following == len(own) or late[0].fire_us < own[following].fire_us):
-                required[name] = late
-    if job.spec.dependencies.wait_for_previous:
-        required[f"{job.namespace}/{job.name}"] = previous_work(own, at)
-    return required
-
-
-def _action(job: Job, work: WorkRecord) -> Action:
-    if work.outcome is Outcome.SUCCEEDED:
-        return Action.RUN_AGAIN
-    if work.status is Status.SKIPPED:
-        return Action.RUN
-    return Action.RESUME if job.spec.is_workflow else Action.RERUN

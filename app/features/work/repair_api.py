@@ -181,6 +181,8 @@ def _preview(view: View, repair: Repair, now_us: Instant) -> schemas.RepairDetai
             shown["inputs"] = previewed_inputs(view, job, item.context)
             if hold := view.held_at(job, now_us):
                 shown["reason"] = f"will wait: {describe_hold(hold)}"
+            elif not job.enabled and job.spec.has_schedule and item.context.cause.has_fire_time:
+                shown["reason"] = "runs although the job is disabled"
             elif item.checkpoint and item.checkpoint.steps:
                 shown["reason"] = f"reuses {', '.join(item.checkpoint.steps)}"
     return document

@@ -46,7 +46,7 @@ def read_work(
     periods: Mapping[JobId, Span],
     *,
     whole: Collection[JobId] = (),
-    outcomes: Collection[Outcome] | None = None,
+    outstanding: bool = False,
     with_steps: bool = False,
     most: int | None = None,
 ) -> list[WorkRecord]:
@@ -64,7 +64,7 @@ def read_work(
         "ends": ends,
         "ended_since": min(starts) - DAY_US,  # a ping may come before its fire time
         "whole": [*whole],
-        "outcomes": None if outcomes is None else [outcome.value for outcome in outcomes],
+        "outstanding": outstanding,
         "with_steps": with_steps,
         "most": most,
     }

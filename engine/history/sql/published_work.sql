@@ -3,4 +3,4 @@ WITH chosen AS NOT MATERIALIZED (FROM executions)
 SELECT
     * REPLACE (due_at AS scheduled_time), namespace || '/' || job_name AS job, id AS execution_id,
     trigger IN ('replay', 'backfill') AS is_repeated
-FROM {work} WHERE kind <> 'step'
+FROM {work} WHERE kind IN ('fire_time', 'request')

@@ -47,7 +47,10 @@ SELECT
     scheduled_time AS due_at, scheduled_time AS fire_time, scheduled_until AS last_fire_time
 FROM ranges WHERE fires > 0
 UNION ALL BY NAME
-SELECT *, id AS work, 'request' AS kind, scheduled_time AS due_at, scheduled_time AS fire_time
+-- A manual run that failed to make up for a lost fire time leaves no more to do than that fire time.
+SELECT
+    *, id AS work, if(work_key IS NULL OR outcome = 'succeeded', 'request', 'stand_in') AS kind,
+    scheduled_time AS due_at, scheduled_time AS fire_time
 FROM ends WHERE trigger IN ('manual', 'event') AND id NOT IN (SELECT work FROM repeats)
 UNION ALL BY NAME
 FROM repeated_fires

@@ -20,7 +20,7 @@ finished AS (
             ELSE outcome END AS state,
         round((due_us - since_us) / 86400e6)::BIGINT AS nearest_day  -- not every day has 24 hours
     FROM {work} JOIN zones USING (job_id)
-    WHERE kind <> 'step' AND ($open = '[]' OR work NOT IN (SELECT unnest(from_json($open, '["VARCHAR"]'))))
+    WHERE kind IN ('fire_time', 'request') AND ($open = '[]' OR work NOT IN (SELECT unnest(from_json($open, '["VARCHAR"]'))))
 ),
 cells AS (
     SELECT

@@ -18,6 +18,7 @@ SELECT {
 }::JSON
 FROM {work} JOIN periods USING (job_id)
 WHERE epoch_us(coalesce(last_fire_time, due_at)) >= since_us AND epoch_us(due_at) < until_us
-    AND ($with_steps OR kind <> 'step') AND ($outcomes IS NULL OR list_contains($outcomes::VARCHAR[], outcome))
+    AND (kind IN ('fire_time', 'request') OR ($with_steps AND kind = 'step'))
+    AND (NOT $outstanding OR (outcome IN ('failed', 'missed') AND (kind = 'fire_time' OR reason_code <> 'replaced')))
 ORDER BY due_at DESC, raft_index DESC
 LIMIT $most

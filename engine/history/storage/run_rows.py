@@ -97,7 +97,7 @@ def _work_columns(event: ExecutionEnded) -> Row:
     return (
         event.outcome,
         event.reason_code or "",
-        context.work if run.is_repeat or run.part else None,
+        context.work if run.is_repeat or run.part else context.stands_in_for or None,
         event.decides_work,
         to_json([(run.scheduled_us, context.original_us)]) if context.original_us else None,
     )

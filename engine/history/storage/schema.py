@@ -144,7 +144,9 @@ EXECUTIONS: Final = Table(
             "VARCHAR",
             "Why it was skipped or cancelled, as a code; null up to release 0.1.3",
         ),
-        Column("work_key", "VARCHAR", "Key of the work of a repeat or a step; otherwise null"),
+        Column(
+            "work_key", "VARCHAR", "Work of a repeat or step, or the lost work before a manual run"
+        ),
         Column(
             "decides_work",
             "BOOLEAN",

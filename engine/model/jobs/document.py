@@ -181,7 +181,10 @@ def parse_job(
 
         check_condition(spec, reader)
     if evaluates_expressions(spec, stored.spec if stored else None):
-        spec = _with_upstream_reads(structs.replace(spec, has_expressions=True), reader)
+        spec = structs.replace(spec, has_expressions=True)
+        if spec.dependencies and any(path[0] == "upstream" for path in run_values_read(spec)):
+            reading = structs.replace(spec.dependencies, reads_outputs=True)
+            spec = structs.replace(spec, dependencies=reading)
     if spec.dependencies and spec.runs_elsewhere:
         reader.add_problem(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
     if spec.pause_after_failures and spec.runs_elsewhere:
@@ -192,20 +195,6 @@ def parse_job(
     if problems:
         raise InvalidDocument(problems)
     return spec, enabled
-
-
-def _with_upstream_reads(spec: JobSpec, reader: Reader) -> JobSpec:
-    """Record whether a job reads `run.upstream`, and check the jobs that it names there."""
-    paths = [path for path in run_values_read(spec) if path[0] == "upstream"]
-    known = {name.removeprefix(f"{spec.namespace}/") for name in spec.depends_on}
-    for name in sorted({str(name) for path in paths for name in path[1:2]} - known):
-        hint = 'add it, and write a name with - or / as run.upstream["NAME"]'
-        reader.add_problem(FIELD, f"do not include {name}, whose outputs the job reads", hint)
-    if not (paths and spec.dependencies):
-        return spec
-    return structs.replace(
-        spec, dependencies=structs.replace(spec.dependencies, reads_outputs=True)
-    )
 
 
 def _metrics_document(spec: JobSpec) -> dict[str, Any]:

@@ -85,6 +85,7 @@ class LastRun(Struct, frozen=True, gc=False):
     failures: int = 0
     before_experiment: LastRun | UnsetType | None = UNSET
     released_loss: ReleasedLoss | UnsetType = field(default=UNSET, name="loss")
+    outputs: dict[str, str] | UnsetType = UNSET
 
     @property
     def real(self) -> LastRun | None:

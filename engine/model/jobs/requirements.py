@@ -15,10 +15,13 @@ from engine.model.jobs.dependencies import Condition, Dependencies
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, latest_index, unscheduled_work
 
 LISTED_DEPENDENCIES_MAX: Final = 3
 """Maximum number of dependencies that a description lists by name."""
+NESTED_REASON_MAX: Final = 100
+"""A longer reason is not quoted, so that reasons do not grow along a chain."""
 _PHRASES: Final = {
     Status.FAILED: "failed",
     Status.CANCELLED: "was cancelled",
@@ -63,21 +66,39 @@ def previous_time(timeline: Sequence[WorkRecord], at: Instant) -> Instant:
 
 
 def required_work(
-    job: Job, at: Instant, previous_us: Instant, upstream: Job, timeline: Sequence[WorkRecord]
+    job: Job, at: Instant, own: Sequence[WorkRecord], upstream: Job, timeline: Sequence[WorkRecord]
 ) -> list[WorkRecord]:
     """Return the work in an upstream's timeline that a job needs for the fire time `at`."""
+    if not upstream.spec.has_schedule:
+        return [_required_start(upstream, timeline, own, at)]
     latest = latest_work(upstream.id, timeline, at)
-    if not upstream.spec.has_schedule and latest.fire_us <= previous_us:
-        return [
-            unscheduled_work(
-                upstream.id, 0, at + 1, "it has not been started since the previous fire time"
-            )
-        ]
     if not (job.spec.dependencies and job.spec.dependencies.every_fire_time):
         return [latest]
-    since_us = previous_us or job.created_at
+    since_us = previous_time(own, at) or job.created_at
     first, last = (max(0, latest_index(timeline, time)) for time in (since_us, at))
     return [*(work for work in timeline[first:last] if work.last_us > since_us), latest]
+
+
+def _required_start(
+    upstream: Job, timeline: Sequence[WorkRecord], own: Sequence[WorkRecord], at: Instant
+) -> WorkRecord:
+    """Return the start of a job without a schedule that belongs to a dependent's fire time.
+
+    That is the latest one that the previous fire time did not get. Unless it has succeeded, a late
+    start counts too, up to the next fire time.
+    """
+    previous, following = latest_index(own, at - 1), latest_index(own, at) + 1
+    since_us = max(previous_time(own, at), own[previous].released_us if previous >= 0 else 0)
+    end = latest_index(timeline, own[following].fire_us) + 1 if following < len(own) else None
+    first = max(latest_index(timeline, since_us) + 1, latest_index(timeline, at))
+    starts = timeline[first:end]
+    if end and starts and starts[-1].fire_us > at and own[following].status is Status.SUCCESS:
+        starts = starts[:-1]  # the next fire time has used it
+    if not starts:
+        return unscheduled_work(
+            upstream.id, 0, at + 1, "it has not been started since the previous fire time"
+        )
+    return next((work for work in starts if work.status is Status.SUCCESS), starts[-1])
 
 
 def judge(
@@ -135,7 +156,10 @@ def _name(job: str, work: WorkRecord, at: Instant) -> str:
 
 
 def _describe(job: str, work: WorkRecord, at: Instant) -> str:
-    reason = f" ({work.reason})" if work.reason and work.status is Status.SKIPPED else ""
+    text = work.reason
+    if work.reason_code is Reason.DEPENDENCY and len(text) >= NESTED_REASON_MAX:
+        text = "its own dependencies were not met"
+    reason = f" ({text})" if text and work.status is Status.SKIPPED else ""
     return f"{_name(job, work, at)} {_PHRASES[work.status]}{reason}"
 
 

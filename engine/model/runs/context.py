@@ -62,6 +62,7 @@ class RunContext(Value, frozen=True, kw_only=True):
         requested_by: the user or API key that asked for this repeat.
         is_partial: set if the first run had values that were not recorded.
         deviation: set for a manual run that does other work than the job's latest fire time.
+        stands_in_for: the lost fire time after which a user started this run without other inputs.
     """
 
     cause: Trigger = Trigger.MANUAL
@@ -81,6 +82,7 @@ class RunContext(Value, frozen=True, kw_only=True):
     requested_by: str = ""
     is_partial: bool = False
     deviation: Deviation | None = None
+    stands_in_for: str = ""
 
     def for_repeat(self, run: ExecutionId, requested_by: str) -> RunContext:
         """Return the context of a run that repeats `run`, which had this context."""

@@ -32,6 +32,7 @@ class Reason(StrEnum):
     NOT_MONITORED = "not_monitored"
     SUSPENDED = "suspended"
     USER = "user"
+    MARKED_DONE = "marked_done"
     UNREPORTED = "unreported"
     CANCELLED = "cancelled"
     SUPERSEDED = "superseded"

@@ -40,6 +40,8 @@ class RepairItem(Value, frozen=True, kw_only=True):
         context: the context of the new run. It is dropped once that exists, like `checkpoint`.
         repeats: the earlier run or skip, if the new run repeats one.
         needs: the keys of the work that it depends on, by the `namespace/name` of its job.
+        was_lost: whether the work was outstanding. Other work becomes so if it is blocked.
+        timezone: that of the run's date, if the job's may have changed since.
         run: the run that did the work.
     """
 
@@ -52,6 +54,8 @@ class RepairItem(Value, frozen=True, kw_only=True):
     checkpoint: Checkpoint | None = None
     repeats: ExecutionId = ""
     needs: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    was_lost: bool = True
+    timezone: str = ""
     state: ItemState = ItemState.WAITING
     run: ExecutionId = ""
     reason: str = ""

@@ -29,6 +29,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         experiment: the chaos experiment that alone caused the outcome.
         outputs: what the run reported, if other jobs depend on its job.
         stand_in: a manual run that dependents accept in place of this fire time, with its status.
+        released_us: when its run stopped waiting for dependencies; 0 if it never waited.
         while_disabled: the job was disabled, but has no schedule or was started automatically.
     """
 
@@ -50,6 +51,7 @@ class WorkRecord(Value, frozen=True, kw_only=True):
     experiment: str = ""
     outputs: dict[str, str] = field(default_factory=dict)
     stand_in: tuple[ExecutionId, Status] | None = None
+    released_us: Instant = 0
     while_disabled: bool = False
 
     @property
@@ -67,6 +69,12 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         """Return the record of one of the fire times of a range."""
         key = fire_time_key(self.job_id, fire_us)
         return structs.replace(self, key=key, fire_us=fire_us, last_us=fire_us, fires=1)
+
+    def with_stand_in(self) -> WorkRecord:
+        """Return the record as other jobs see it, for which a manual run can take its place."""
+        if self.stand_in is None or self.status is Status.SUCCESS:
+            return self
+        return structs.replace(self, run=self.stand_in[0], status=self.stand_in[1])
 
     def opened(self, run: ExecutionId = "") -> WorkRecord:
         """Return the record as it is while the work is being done again."""

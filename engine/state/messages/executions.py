@@ -51,7 +51,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         planned_at: the `repair_position` of the checkpoint's plan. Unless it is forced, the
             resume is refused if any of its work has been repeated since. It needs `repeats`.
         version: the version to run if the job has a canary; 0 means the stable version.
-        deviation: how a manual run differs from the job's latest fire time.
+        deviation: how a manual run differs from the job's latest fire time, `latest_us`.
         was_done: whether the proposer's history has a success of the repeated work.
         only_if_undone: refuses a repeat of work that is done or being done.
     """
@@ -73,6 +73,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     repeats: RunContext | None = None
     planned_at: tuple[Instant, int] | None = None
     deviation: Deviation | None = None
+    latest_us: Instant = 0
     was_done: bool = False
     only_if_undone: bool = False
 
@@ -381,7 +382,7 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     completed_us: Instant
     result: AttemptResult | None
     reason_code: Reason | None = None
-    """Why the run was skipped or cancelled, or failed without a result from its target."""
+    """Why the run was skipped or cancelled, or ended without a result from its target."""
 
     @property
     def outcome(self) -> Outcome:
@@ -393,7 +394,8 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
         """Whether this run's outcome becomes that of its work."""
         run = self.execution
         is_first = not (run.is_repeat or run.repeats_success)
-        return is_first or self.decides(was_done=bool(run.repeats_success))
+        is_blocked = bool(run.repair) and self.reason_code is Reason.DEPENDENCY
+        return is_first or is_blocked or self.decides(was_done=bool(run.repeats_success))
 
     @property
     def settles_work(self) -> bool:
@@ -443,7 +445,7 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
     fires: int
     next_us: Instant | None
     reason: str
-    reason_code: Reason
+    reason_code: Reason = Reason.USER
     experiment: str = ""
     fire_times: tuple[tuple[Instant, Instant], ...] = ()
 

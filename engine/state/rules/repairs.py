@@ -10,10 +10,13 @@ from msgspec import UNSET, structs
 
 from engine.core.ids import repair_execution_id
 from engine.model.jobs.requirements import outputs_of
+from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.model.runs.repair import Action, ItemState, Repair, RepairItem
 from engine.state import caps
 from engine.state.messages import Accepted, Event, Rejected
+from engine.state.messages.executions import ExecutionAdded
 from engine.state.messages.repairs import (
     AdvanceRepair,
     CancelRepair,
@@ -25,7 +28,7 @@ from engine.state.messages.repairs import (
 from engine.state.repair_progress import needed_work, next_items, store_item
 from engine.state.repeats import remember
 from engine.state.rules.cluster import reject_stale_epoch
-from engine.state.rules.endings import stop
+from engine.state.rules.endings import end_execution, stop
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import flow_prepared_event
 from engine.state.rules.runs import add_run, mark_as_done, new_run
@@ -74,7 +77,9 @@ def started(state: State, event: RepairStarted) -> None:
         if own is None or not own.job_id:  # an earlier release recorded only that it was settled
             own = work
         elif own.run == work.run:  # outputs are not stored before a job has dependents
-            own = structs.replace(own, outputs=own.outputs or work.outputs)
+            own = structs.replace(
+                own, outputs=own.outputs or work.outputs, stand_in=work.stand_in or own.stand_in
+            )
         remember(state, own)
 
 
@@ -89,7 +94,8 @@ def advance(state: State, command: AdvanceRepair, context: Context) -> Decision:
     ):
         count += len(items)
         for item in items:
-            if item.state is ItemState.RUNNING:
+            is_newly_lost = item.state is ItemState.BLOCKED and not item.was_lost
+            if item.state is ItemState.RUNNING or (is_newly_lost and item.job_id in state.jobs):
                 yield from _start_item(state, repair, item)
             else:
                 yield RepairAdvanced(id=repair.id, item=item)
@@ -110,9 +116,16 @@ def _start_item(state: State, repair: Repair, item: RepairItem) -> Iterator[Even
         repair=repair.id,
         repeats_success=item.action is Action.RUN_AGAIN or UNSET,
     )
-    yield RepairAdvanced(id=repair.id, item=structs.replace(item, run=run.id))
+    yield RepairAdvanced(
+        id=repair.id, item=structs.replace(item, run=run.id, state=ItemState.RUNNING)
+    )
+    if item.state is ItemState.BLOCKED:  # it is recorded as missed, so the next repair finds it
+        reason = f"dependencies: {item.reason}"
+        yield ExecutionAdded(execution=run)
+        yield end_execution(job, run, Status.SKIPPED, reason, state.now, code=Reason.DEPENDENCY)
+        return
     if item.action is Action.MARK_DONE:
-        yield from mark_as_done(state, job, run, repair.note)
+        yield from mark_as_done(state, job, run, item.reason or repair.note)
         return
     if job.spec.is_workflow and (context.inputs or item.checkpoint):
         yield flow_prepared_event(state, job, run.id, context.inputs, checkpoint=item.checkpoint)

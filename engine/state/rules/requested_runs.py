@@ -5,9 +5,8 @@ from __future__ import annotations
 from msgspec import UNSET
 
 from engine.core import limits
-from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Concurrency, Job
-from engine.model.runs.context import Deviation, first_context
+from engine.model.runs.context import Deviation, fire_time_key, first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.released_reasons import released_reason
@@ -100,13 +99,27 @@ def _reject_start(state: State, job: Job, run: Execution) -> Rejected | None:
     return Rejected(code="CONFLICT", message=message, field=field, hint=hint)
 
 
+def _lost_fire_time(state: State, command: TriggerJob) -> str:
+    """Return the key of the lost fire time that a manual run tries to make up for, or ""."""
+    if command.trigger is not Trigger.MANUAL or command.deviation is Deviation.INPUTS:
+        return ""
+    lost_us = {
+        work.last_us for work in state.work.losses_of(command.job_id) if work.cause.has_fire_time
+    }
+    return fire_time_key(command.job_id, command.latest_us) if command.latest_us in lost_us else ""
+
+
 def _was_done(state: State, command: TriggerJob) -> bool:
     """Return whether repeated work has succeeded. The state may know more than the proposer did."""
     if (context := command.repeats) is None:
         return False
     if known := state.work.records.get(context.work):
         return known.outcome is Outcome.SUCCEEDED
-    is_latest = state.last_runs.get(command.job_id) == LastRun(context.fire_us, Status.SUCCESS)
+    last = state.last_runs.get(command.job_id)
+    is_latest = last is not None and (last.scheduled_us, last.status) == (
+        context.fire_us,
+        Status.SUCCESS,
+    )
     return command.was_done or (is_latest and context.cause.has_fire_time)
 
 
@@ -122,6 +135,7 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
             context.at,
             initiator=actor,
             deviation=command.deviation if state.records_work else None,
+            stands_in_for=_lost_fire_time(state, command),
         )
     return new_run(
         state,

@@ -65,7 +65,9 @@ def add_run(state: State, run: Execution, *, covers_latest: bool = False) -> Exe
 def mark_as_done(state: State, job: Job, run: Execution, note: str) -> Iterator[Event]:
     """Record a new run that succeeds without an attempt."""
     yield ExecutionAdded(execution=run)
-    yield end_execution(job, run, Status.SUCCESS, f"marked as done: {note}", state.now)
+    yield end_execution(
+        job, run, Status.SUCCESS, f"marked as done: {note}", state.now, code=Reason.MARKED_DONE
+    )
 
 
 def replace_runs(state: State, job: Job, run: Execution, context: Context) -> Iterator[Event]:

@@ -405,4 +405,4 @@ async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_l
     ],
 )
 def test_a_case_exceeds_each_limit_of_a_namespace(name):
-    assert name in {"EVENT_RATE", *SQL_CASES, *(case[0] for case in STATE_CASES)}
+    assert name in {"EVENT_RATE", "REPAIRS", *SQL_CASES, *(case[0] for case in STATE_CASES)}

@@ -23,7 +23,7 @@ CLUSTER_WIDE = {
     *("access key list", "access policy library", "cluster token list", "cluster worker list"),
     *("cluster region conflicts", "config calendar list", "config calendar countries"),
     *("config plugin list", "config target list", "insight cost prices", "job bulk list"),
-    *("query running", "report kinds"),
+    *("query running", "report kinds", "run repair list"),
 }
 """The lists whose items belong to no namespace."""
 LIST_ARGUMENTS = {

@@ -108,6 +108,7 @@ def writes_by_body(team: Team, own: Team) -> list[Request]:
         Request("PATCH", f"jobs/{own.name}/known?dry_run=true", namespace),
         Request("POST", "pauses", {"scope": f"job:{ids['failing']}", "for": "1s"}),
         Request("POST", "redrives?dry_run=true", {"executions": [ids["failing_run"]]}),
+        Request("POST", "repairs?dry_run=true", {"jobs": [ids["failing"]]}),
         Request("POST", "replay/evaluate", {"execution_id": ids["job_run"]}),
         Request("POST", "assistant/troubleshoot", {"job_id": ids["failing"]}),
         Request("POST", "assistant/plan", {"document": own.job("new"), "job": ids["job"]}),

@@ -9,6 +9,7 @@ from engine.model.incident import AlertKind, Incident
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.redrive import Redrive
+from engine.model.runs.repair import Action, Repair, RepairItem
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.broadcast import matching_workers
 from engine.state.messages.backfills import CancelBackfill, StartBackfill
@@ -16,6 +17,7 @@ from engine.state.messages.events import StartBatches, TakeEvents, TakenEvent
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.pauses import PauseJobs, ResumeJobs
 from engine.state.messages.redrives import CancelRedrive, StartRedrive
+from engine.state.messages.repairs import StartRepair
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.templates import PublishTemplate
 from engine.state.messages.workers import ClaimAttempts, DismissWorker, RegisterWorker
@@ -82,6 +84,29 @@ LEVEL_5_TEXTS = {
 }
 """Refusals are hashed into the audit log, so these texts must not change once they are released."""
 each_cap = pytest.mark.parametrize(("cap", "add", "released"), CASES)
+
+
+def repair(team, number):
+    item = RepairItem(
+        work=f"job_{team}@{number}", job_id=f"job_{team}", fire_us=number, action=Action.RUN
+    )
+    return StartRepair(
+        repair=Repair(
+            id=f"{team}{number}",
+            items={item.work: item},
+            namespaces=(team,),
+            planned_index=0,
+            parallel=1,
+        )
+    )
+
+
+def test_the_repairs_of_one_team_do_not_block_another(set_limit):
+    set_limit("REPAIRS", 1)
+    machine = two_teams(6)
+    machine.ok(repair("a", 1))
+    assert "running repairs" in machine.refused(repair("a", 2)).message
+    machine.ok(repair("b", 1))
 
 
 def two_teams(level=5):

@@ -40,6 +40,8 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "node_id": "n1",
         "cause": columns.get("error", ""),
         "cause_line": columns.get("error", ""),
+        "run_outcome": None,
+        "reason_code": None,
         "cpu_ms": None,
         "peak_memory_bytes": None,
     } | columns

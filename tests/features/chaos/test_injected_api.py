@@ -61,7 +61,7 @@ async def test_runs_and_attempts_show_the_label(door, client):
     skipped = (await client.get("/api/v1/executions?status=skipped")).json()["data"]
     assert [run["injected"] for run in skipped["executions"]] == [FAILURE]
     recalled = recent_failures(door.history, 0, door.store.index)
-    assert [failure.experiment for failure in recalled] == ["", EXPERIMENT, EXPERIMENT]
+    assert [failure.experiment for failure in recalled] == ["", EXPERIMENT]
 
 
 @pytest.mark.slow

@@ -21,6 +21,7 @@ from app.features.chaos.resource_load import StressProcesses
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from engine.core.expiring import ExpiringValue
 from engine.model.runs.execution import AttemptOutcome
+from engine.model.runs.reason import Reason
 from engine.scheduler.planner import plan, skip_through
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
 from engine.state.messages.executions import Fire, StartExecutions
@@ -121,7 +122,9 @@ class Leader:
         self.clock.wall += seconds * SECOND_US
         load = self.view.job("default/load")
         first = self.view.next_us(load.id)
-        skip = skip_through(load, self.view.fires(load), first, self.clock.wall, reason)
+        skip = skip_through(
+            load, self.view.fires(load), first, self.clock.wall, "any text", Reason(reason)
+        )
         self.door.store.apply(StartExecutions(epoch=self.view.epoch, skips=(skip,)))
 
     async def status(self, after_s: int = 0) -> Any:
@@ -194,9 +197,9 @@ async def test_runs_that_are_skipped_because_they_overlap_count_as_failed(leader
 @pytest.mark.parametrize(
     ("reason", "state", "count"),
     [
-        ("missed: no leader", "broken", "missed"),
-        ("policy freeze", "held", "excluded"),
-        ("handled in region us", "held", "excluded"),
+        ("too_late", "broken", "missed"),
+        ("policy", "held", "excluded"),
+        ("other_region", "held", "excluded"),
     ],
 )
 async def test_a_series_of_skips_counts_only_within_the_fault(

@@ -93,7 +93,7 @@ async def test_a_job_can_wait_for_its_own_previous_fire_time(pipeline, limit):
     pipeline.run_until("15 09:00")
     assert pipeline.done == ["sum/11"]
     pipeline.failing.clear()
-    await pipeline.repair("sum")
+    await pipeline.repair(selection=[{"job": "sum", "at": "2027-03-12"}], downstream=True)
     pipeline.run_until("16 09:00")
     assert pipeline.done == [f"sum/{day}" for day in range(12, 17)]
 
@@ -119,7 +119,7 @@ async def test_a_dependent_reads_the_outputs_of_its_own_upstream_work(pipeline):
 
 
 async def test_outputs_of_a_job_that_is_no_dependency_are_refused(pipeline):
-    with pytest.raises(AssertionError, match="do not include other"):
+    with pytest.raises(AssertionError, match="other is missing"):
         await pipeline.add("load", "0 3 * * *", "run.upstream.other.outputs.file")
 
 
@@ -159,3 +159,54 @@ async def test_in_a_repair_a_manual_run_does_not_replace_the_previous_fire_time(
     pipeline.slow, pipeline.failing = set(), set()
     pipeline.settle()
     assert pipeline.done == ["load/11", "load/12"]
+
+
+async def test_a_dependent_gets_the_latest_outputs_of_its_upstream_work(pipeline):
+    await pipeline.add("extract", "0 2 11 * *")
+    pipeline.run_until("11 09:00")
+    await pipeline.add(
+        "load", "0 3 * * *", "run.upstream.extract.outputs.file", dependencies=["extract"]
+    )
+    pipeline.failing = {"load/extract_11"}
+    pipeline.run_until("12 09:00")
+    assert (await pipeline.call("work?job=load"))["work"][0]["reason"] == "HTTP 500"
+    await pipeline.call(
+        "jobs/default/extract", {"webhook": {"url": "https://target.test/fixed"}}, method="PATCH"
+    )
+    await pipeline.repair("extract", which="all")
+    await pipeline.repair("load")
+    assert pipeline.done == ["load/fixed"]
+
+
+async def test_a_step_may_read_the_outputs_of_its_workflows_dependency(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+    step = {
+        "type": "http",
+        "config": {"url": "https://a.test/${{ run.upstream.extract.outputs.file }}"},
+    }
+    await pipeline.call(
+        "workflows",
+        {
+            "name": "flow",
+            "schedule": "0 3 * * *",
+            "dependencies": ["extract"],
+            "nodes": {"a": step},
+        },
+    )
+    assert pipeline.view.job("default/flow").spec.reads_upstream
+
+
+@pytest.mark.parametrize("waits", [True, False])
+async def test_a_late_start_of_an_upstream_serves_only_one_fire_time(pipeline, waits):
+    await pipeline.add("upload", "@manually", enabled=False)
+    await pipeline.add(
+        "load", "0 3 * * *", dependencies={"depends_on": ["upload"], "wait_for_repair": waits}
+    )
+    pipeline.failing = {"upload/10"}
+    await pipeline.call("jobs/default/upload/trigger", {})
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/upload/trigger", {})
+    await pipeline.call("repairs", {"jobs": ["load"]})
+    pipeline.run_until("13 09:00")
+    await pipeline.call("repairs", {"jobs": ["load"]})
+    assert pipeline.done == ["upload/11", "load/11"]

@@ -50,3 +50,15 @@ async def test_a_long_outage_is_split_into_days_by_the_schedule_of_its_time(pipe
         {"missed": 1438, "open": 1, "queued": 1},
         {"missed": 1440},
     ]
+
+
+async def test_a_dependent_is_listed_below_its_own_upstream(pipeline):
+    await pipeline.add_chain()
+    await pipeline.add("mirror", "0 3 * * *", dependencies=["extract"])
+    rows = (await pipeline.call("work/grid"))["jobs"]
+    assert [(row["job"].removeprefix("default/"), row["depth"]) for row in rows] == [
+        ("extract", 0),
+        ("load", 1),
+        ("report", 2),
+        ("mirror", 1),
+    ]

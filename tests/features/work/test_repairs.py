@@ -177,7 +177,13 @@ async def test_running_everything_again_also_stops_at_a_failure(pipeline):
     pipeline.run_until("12 09:00")
     pipeline.failing = {"extract/12"}
     await pipeline.repair("extract", since="2027-03-11", which="all", downstream=True)
-    assert (pipeline.done, await pipeline.outstanding()) == (NIGHT, ["extract/12"])
+    assert (pipeline.done, await pipeline.outstanding()) == (
+        NIGHT,
+        ["extract/12", "load/12", "report/12"],
+    )
+    pipeline.failing.clear()
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == ["extract/12", "load/12", "report/12"]
 
 
 async def test_dates_are_read_in_the_time_zone_of_the_job(pipeline):
@@ -244,3 +250,46 @@ async def test_a_recovery_message_names_the_days_that_remain(broken):
     )
     message = incident.message("channel/default/mail", NotificationReason.RESOLVED, 2)
     assert "Still to repair: 2027-03-12 (" in broken.door.sender.note(incident, message).text
+
+
+async def test_failed_manual_attempts_add_no_work(broken):
+    broken.failing = {"extract/12", "load/12"}
+    for job in ("extract", "extract", "load"):
+        await broken.call(f"jobs/default/{job}/trigger", {})
+    broken.failing.clear()
+    await broken.repair("extract", "load", downstream=True)
+    assert len(broken.done) == len({*broken.done}) == 6
+    assert (await broken.outstanding(), await broken.health("extract")) == ([], "healthy")
+
+
+@pytest.mark.parametrize("job", ["extract", "load"])
+async def test_a_manual_run_for_the_same_date_is_not_repeated(broken, job):
+    await broken.call("jobs/default/extract/trigger", {})
+    broken.run_until("18 09:00")
+    await broken.repair(job, since="2027-03-12", downstream=True)
+    assert broken.done == ["load/12", "report/12"]
+
+
+async def test_a_manual_run_before_its_upstream_was_repaired_does_not_count(broken):
+    await broken.call("jobs/default/load/trigger", {})
+    await broken.repair("extract", since="2027-03-12", downstream=True)
+    assert broken.done == ["extract/12", "load/12", "report/12"]
+
+
+async def test_unscheduled_days_run_once_and_not_for_a_disabled_dependent(pipeline):
+    await pipeline.add("extract", "0 2 * * *")
+    await pipeline.add("draft", "0 3 * * *", dependencies=["extract"], enabled=False)
+    request = {"since": "2027-03-09", "which": "incomplete", "downstream": True}
+    await pipeline.repair("extract", **request)
+    assert pipeline.done == ["extract/09", "extract/10"]
+    await pipeline.call("jobs/default/extract", {"schedule": "30 1 * * *"}, method="PATCH")
+    await pipeline.repair("extract", **request)
+    assert not pipeline.done
+
+
+async def test_a_payment_is_only_repeated_by_force(pipeline):
+    await pipeline.add("pay", "0 2 * * *", guarantee="at_most_once")
+    pipeline.run_until("11 09:00")
+    for force in (False, True):
+        await pipeline.repair("pay", since="2027-03-11", which="all", force=force)
+        assert pipeline.done == ["pay/11"] * force

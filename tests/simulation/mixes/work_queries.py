@@ -13,7 +13,8 @@ Row = dict[str, Any]
 _REPEATS = ("replay", "backfill", "workflow")
 
 
-def work_of_jobs(runs, *, jobs, starts, ends, ended_since, whole, outcomes, with_steps, most):
+def work_of_jobs(runs, *, jobs, starts, ends, ended_since, whole, outstanding, with_steps, most):
+    assert not outstanding
     periods = dict(zip(jobs, zip(starts, ends, strict=True), strict=True))
     chosen = [
         run
@@ -29,7 +30,7 @@ def work_of_jobs(runs, *, jobs, starts, ends, ended_since, whole, outcomes, with
         for work in _work(chosen)
         if work["last"] >= periods[work["job_id"]][0] and work["due"] < periods[work["job_id"]][1]
         if with_steps or work["kind"] != "step"
-        if outcomes is None or work["run_outcome"] in outcomes
+        if work["trigger"] != "manual" or not work["work_key"] or work["run_outcome"] == "succeeded"
     ]
     found.sort(key=lambda work: (work["due"], work["raft_index"]), reverse=True)
     return [(json.dumps(_record(work), separators=(",", ":")),) for work in found[:most]]
@@ -83,12 +84,21 @@ def last_started_run(runs, *, job, work, run, since):
     return [
         (row["id"],)
         for row in runs
-        if row["job_id"] == job and row["completed_at"] >= since and row["started_at"]
-        if row["id"] == run or row["work_key"] == work
+        if row["job_id"] == job and row["raft_index"] >= since and row["started_at"]
+        if row["id"] == run or (row["work_key"] == work and row["trigger"] != "manual")
     ][-1:]
 
 
-QUERIES = (last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
+def stand_ins(runs, *, jobs, since):
+    return [
+        (run["job_id"], run["work_key"], run["id"])
+        for run in runs
+        if run["job_id"] in jobs and run["completed_at"] >= since and run["trigger"] == "manual"
+        if run["work_key"] and run["run_outcome"] == "succeeded" and not run["deviates"]
+    ]
+
+
+QUERIES = (stand_ins, last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
 
 
 def _work(runs: list[Row]) -> list[Row]:
