@@ -112,7 +112,13 @@ def note_end(state: State, ended: WorkRecord) -> None:
                 outputs=ended.outputs,
                 experiment=ended.experiment,
             )
-    recheck_dependents(state, ended.job_id)
+    _recheck_since(state, ended)
+
+
+def _recheck_since(state: State, work: WorkRecord) -> None:
+    """Recheck the waiting runs that some work can concern. A fire time is only for later ones."""
+    is_new_fire_time = work.cause.has_fire_time and not work.is_repeated
+    recheck_dependents(state, work.job_id, work.fire_us if is_new_fire_time else 0)
 
 
 def note_switch(state: State, job: Job) -> None:
@@ -138,7 +144,7 @@ def extend_timeline(state: State, works: list[WorkRecord]) -> None:
         timeline = [work for work in timeline if work.fire_us < first_us]
     timeline = sorted(timeline + works, key=lambda work: work.fire_us)
     state.work.set_timeline(job_id, _pruned(state, job_id, timeline))
-    recheck_dependents(state, job_id)
+    _recheck_since(state, works[0])
 
 
 def _pruned(state: State, job_id: JobId, timeline: list[WorkRecord]) -> list[WorkRecord]:
