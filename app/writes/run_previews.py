@@ -59,6 +59,21 @@ def deviation_of(view: View, job: Job, manual: RunContext, fire_us: Instant) -> 
     return None if has_same_times and given["inputs"] == scheduled["inputs"] else Deviation.DATE
 
 
+def same_work_time(view: View, job: Job, manual: RunContext, latest_us: Instant) -> Instant:
+    """Return the latest or lost fire time whose work a manual run does, or 0.
+
+    Its values must tell that fire time from its neighbors. Otherwise, the target may do so by the
+    scheduled time, which differs.
+    """
+    fires = view.fires(job)
+    for fire_us in filter(None, dict.fromkeys((latest_us, *view.lost_fire_times(job.id)))):
+        others = [*filter(None, (fires.last_before(fire_us), fires.next_after(fire_us)))]
+        is_same = others and deviation_of(view, job, manual, fire_us) is None
+        if is_same and all(deviation_of(view, job, manual, other) for other in others):
+            return fire_us
+    return 0
+
+
 def _completed(view: View, job: Job, context: RunContext) -> RunContext:
     """Return a context with its defaults, unless one fails, which the run itself will report."""
     try:

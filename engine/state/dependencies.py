@@ -52,12 +52,14 @@ def job_id_by_name(state: State, name: str) -> JobId:
     return state.by_name.get(namespace, {}).get(job_name, "")
 
 
-def as_dependency(state: State, work: WorkRecord) -> WorkRecord:
-    """Return work as a dependent sees it, which also waits for a repeat and accepts a stand-in."""
-    work = work.with_stand_in()
-    if work.status in (Status.SUCCESS, Status.PENDING):
+def as_dependency(state: State, work: WorkRecord, dependent: Job | None = None) -> WorkRecord:
+    """Return work as a dependent sees it, which waits for a repeat and may accept a stand-in."""
+    if dependent is None or dependent.spec.accepts_stand_ins:
+        work = work.with_stand_in()
+    if work.status is Status.PENDING:
         return work
-    if run := open_run(state, work.job_id, work.key):
+    run = open_run(state, work.job_id, work.key)
+    if run and (run.repair or work.status is not Status.SUCCESS):
         return work.opened(run.id)
     return work.opened() if state.work.is_in_repair(work.key) else work
 
@@ -82,7 +84,7 @@ def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]
             required[name] = [unscheduled_work(job_id, at, last_us, "").opened()]
         elif upstream and state.records_work:
             works = required_work(job, at, own, upstream, state.work.timeline_of(job_id))
-            required[name] = [as_dependency(state, work) for work in works]
+            required[name] = [as_dependency(state, work, job) for work in works]
         else:
             required[name] = [latest]
     return required
@@ -101,8 +103,7 @@ def check_dependencies(state: State, job: Job, at: Instant) -> DependencyCheck:
     after = [job_id_by_name(state, name) for name in dependencies.depends_on]
     if dependencies.wait_for_previous and not any(verdict):
         previous = previous_work(state.work.timeline_of(job.id), at)
-        # A manual run does not stand in, because it would leave a gap in the job's own work.
-        works = [as_dependency(state, structs.replace(work, stand_in=None)) for work in previous]
+        works = [as_dependency(state, work, job) for work in previous]
         verdict, after = judge_previous(job, at, works), [job.id]
     if not any(verdict):
         return DEPENDENCIES_MET
@@ -119,7 +120,7 @@ def with_upstream_outputs(state: State, job: Job, run: Execution) -> Execution:
     """Return a first run with the outputs that it reads. A repeat gets them from the history."""
     if not job.spec.reads_upstream or run.is_repeat or run.full_context.upstream:
         return run
-    upstream = upstream_outputs(state, job, run.scheduled_us)
+    upstream = upstream_outputs(state, job, run.full_context.work_us)
     return structs.replace(run, context=structs.replace(run.full_context, upstream=upstream))
 
 

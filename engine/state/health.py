@@ -47,7 +47,7 @@ def after_skip(state: State, works: list[WorkRecord]) -> None:
 def after_run(state: State, run: Execution, work: WorkRecord, *, is_injected: bool) -> None:
     """Update a job's health with a run that has decided its work."""
     job_id, last = run.job_id, state.last_runs.get(run.job_id)
-    is_latest = not run.is_repeat or last is None or _is_latest(state, last, work)
+    is_latest = not work.is_repeated or last is None or _is_latest(state, last, work)
     if is_latest:
         _set_latest(state, work, is_injected=is_injected)
     if work.outcome.is_loss and is_injected:

@@ -82,7 +82,12 @@ def _retain_outputs(state: State, event: ExecutionEnded, outputs: dict[str, str]
     """Store the outputs of a job's latest success, in case the job gets its first dependent."""
     run = event.execution
     last = state.last_runs.get(run.job_id)
-    if outputs and event.status is _SUCCESS and last and last.scheduled_us == run.scheduled_us:
+    if (
+        outputs
+        and event.status is _SUCCESS
+        and last
+        and last.scheduled_us == run.full_context.work_us
+    ):
         state.last_runs[run.job_id] = structs.replace(last, outputs=outputs)
 
 
@@ -92,7 +97,7 @@ def _record_work(state: State, event: ExecutionEnded, *, is_injected: bool) -> N
     if event.decides_work:
         _store(state, event, work)
         health.after_run(state, run, work, is_injected=is_injected)
-    if run.is_repeat or run.part:
+    if run.does_earlier_work or run.part:
         record_repeated_parts(state, event)
     note_end(state, work)
 
@@ -102,9 +107,8 @@ def _inform_other_runs(state: State, success: Execution) -> None:
     for key in state.open_by_job[success.job_id]:
         other = state.executions[key]
         if (
-            other.scheduled_us == success.scheduled_us
-            and other.full_context.work == success.full_context.work
-        ):
+            other.context or success.context
+        ) and other.full_context.work == success.full_context.work:
             state.executions[key] = structs.replace(other, repeats_success=True)
 
 
@@ -125,7 +129,7 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
         decided_us=state.now,
         decided_index=state.applied_index,
         experiment=run.failed_by,
-        outputs=report.outputs if report else before.outputs if before.stand_in else {},
+        outputs=report.outputs if report else {},
         stand_in=before.stand_in,
         reason_code=event.reason_code,
         released_us=run.planned_us if has_waited and run.started_us else before.released_us,
@@ -135,9 +139,9 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
 
 def _store(state: State, event: ExecutionEnded, work: WorkRecord) -> None:
     run = event.execution
-    if run.is_repeat and event.settles_work and not run.repeats_success:
+    if run.does_earlier_work and event.settles_work and not run.repeats_success:
         _count_in_ranges(state, work)
-    if run.is_repeat or run.part:
+    if run.does_earlier_work or run.part:
         remember(state, work)
     elif work.key in state.work.records:
         state.work.records[work.key] = work

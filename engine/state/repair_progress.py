@@ -58,7 +58,7 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
     if work and work.decided_index > repair.planned_index:
         return becomes(_RESULTS[work.outcome], "it was repeated outside this repair", work.run)
     if item.action is Action.MARK_DONE:
-        return becomes(ItemState.RUNNING, item.reason)
+        return becomes(ItemState.RUNNING)
     verdict = judge_repair(job, item.fire_us, needed_work(state, repair, item))
     if verdict.unmet:
         return becomes(ItemState.BLOCKED, verdict.unmet)
@@ -78,10 +78,8 @@ def needed_work(state: State, repair: Repair, item: RepairItem) -> dict[str, lis
 
     def current(key: str) -> WorkRecord:
         work, other = state.work.records[key], repair.items.get(key)
-        if work.job_id == item.job_id:  # a manual run would leave a gap in the job's own work
-            work = structs.replace(work, stand_in=None)
         if other is None:
-            return as_dependency(state, work)
+            return as_dependency(state, work, state.jobs[item.job_id])
         if other.state in (ItemState.WAITING, ItemState.RUNNING):
             return work.opened()
         if work.decided_index > repair.planned_index:

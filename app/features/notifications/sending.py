@@ -325,6 +325,7 @@ class Sender:
             "message_id": message.id,
             "link": link,
             "output": output,
+            **({"outstanding": help_lines} if is_over and help_lines else {}),
         }
         chats = self._view.resources("chat") if incident.is_open else ()
         has_slack = any(chat.body["service"] == "slack" for chat in chats)

@@ -80,15 +80,8 @@ async def read_execution_work(request: Request, execution_id: str) -> Reply[sche
     await catch_up(services)
     contexts = await run_in_threadpool(contexts_of, services.history, [execution_id])
     context = contexts.get(execution_id)
-    if (
-        context
-        and context.stands_in_for
-        and not context.first_run
-        and run["outcome"] != "succeeded"
-    ):
-        context = first_context(
-            Trigger.SCHEDULE, job_id, "", int(context.stands_in_for.partition("@")[2])
-        )
+    if context and context.stands_in_us and run["outcome"] != "succeeded":
+        context = first_context(Trigger.SCHEDULE, job_id, "", context.stands_in_us)
     for work in map(_open, open_runs):
         if work.run == execution_id or (context and work.key == context.work):
             return fetched(request, work_document(services.view, work))

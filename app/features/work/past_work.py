@@ -22,6 +22,7 @@ from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.document import document_timing
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
 from engine.state.view import View
@@ -108,9 +109,14 @@ class PastWork:
 
     def _add_stand_ins(self) -> None:
         since_us = min(start_us for start_us, _ in self._periods.values())
-        for job_id, key, run in self._query("stand_ins", jobs=[*self._jobs], since=since_us):
-            if work := self._records[job_id].get(key):
-                self._records[job_id][key] = structs.replace(work, stand_in=(run, Status.SUCCESS))
+        for job_id, fire_us, run, status, index in self._query(
+            "stand_ins", jobs=[*self._jobs], since=since_us
+        ):
+            work = self._records[job_id].get(fire_time_key(job_id, fire_us))
+            if work and index > work.decided_index:
+                self._records[job_id][work.key] = structs.replace(
+                    work, stand_in=(run, Status(status))
+                )
 
     def _add_period(self, job: Job, spans: Sequence[Span]) -> None:
         """Cover a job's own ranges, and the fire times that may depend on its upstreams' work."""

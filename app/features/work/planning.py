@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from hashlib import blake2b
 from typing import Final, Literal, NamedTuple
 
@@ -17,10 +18,12 @@ from app.features.work.selection import in_dependency_order
 from app.features.workflows.resume import ResumePlanner
 from app.writes.refused import Refused
 from engine.core import limits
+from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.work import last_done
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
@@ -30,7 +33,7 @@ from engine.model.jobs.requirements import (
 )
 from engine.model.runs.context import RunContext, Trigger, first_context
 from engine.model.runs.execution import Status
-from engine.model.runs.inputs import run_values_read, takes_values
+from engine.model.runs.inputs import takes_values
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.repair import Action, RepairItem
@@ -42,7 +45,6 @@ from engine.timing.schedule import Span
 HISTORY_WAIT_S: Final = 10.0
 PLAN_BYTES_MAX: Final = 8 << 20
 """The size of a plan with its inputs, events and outputs, which must fit in a log entry."""
-_DATES: Final = frozenset({("date",), ("previous_date",), ("original_date",)})
 
 
 class LeftOut(NamedTuple):
@@ -83,6 +85,8 @@ class RepairPlanner:
             for work in filter(repair.will_run, repair.items)
         }
         self._open_runs = view.open_executions()
+        self._contexts: dict[str, RunContext] = {}
+        self._done_us: dict[JobId, Instant] = {}
         self._plan = RepairPlan(view.applied_index)
 
     def plan(
@@ -107,9 +111,14 @@ class RepairPlanner:
         if len(selected) > limits.REPAIR_WORK.maximum:
             reason = f"more than {limits.REPAIR_WORK.amount} are selected"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
-        contexts = contexts_of(self._history, {work.run for _, work, _ in selected if work.run})
+        self._contexts = contexts_of(
+            self._history, {work.run for _, work, _ in selected if work.run}
+        )
+        if starts := [work for _, work, _ in selected if not work.cause.has_fire_time]:
+            since_us = min(work.fire_us for work in starts)
+            self._done_us = last_done(self._history, {work.job_id for work in starts}, since_us)
         for candidate in selected:
-            self._add(past, candidate, contexts.get(candidate.work.run))
+            self._add(past, candidate)
         self._add_outputs(past, selected)
         ordered = enumerate(sorted(plan.items.values(), key=lambda item: item.fire_us))
         plan.items = {item.work: structs.replace(item, position=index) for index, item in ordered}
@@ -118,12 +127,12 @@ class RepairPlanner:
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
         return plan
 
-    def _add(self, past: PastWork, candidate: Candidate, earlier: RunContext | None) -> None:
+    def _add(self, past: PastWork, candidate: Candidate) -> None:
         job, work, _ = candidate
         action, reason = self._action(candidate)
         if action is Action.MARK_DONE or self._was_released(candidate):
             candidate = candidate._replace(required={})
-        context = self._context(past, candidate, earlier)
+        context = self._context(past, candidate)
         item = self._obstacle(candidate, action, context) or RepairItem(
             work=work.key,
             job_id=job.id,
@@ -156,10 +165,7 @@ class RepairPlanner:
         if work.outcome is Outcome.SUCCEEDED:
             return Action.RUN_AGAIN, "it has already succeeded"
         is_afresh, reason = self._starts_afresh(candidate), ""
-        if work.stand_in and not is_afresh:
-            # Any other job may have taken its date from the scheduled time, which did differ.
-            if run_values_read(job.spec) & _DATES and not any(self._verdict(candidate)):
-                return Action.MARK_DONE, f"the manual run {work.stand_in[0]} had the same values"
+        if work.stand_in and work.stand_in[1] is Status.SUCCESS:
             reason = f"the manual run {work.stand_in[0]} may have done this; if so, mark it as done"
         elif not work.cause.has_fire_time:
             reason = "started by hand or by an event"
@@ -172,21 +178,34 @@ class RepairPlanner:
         if self._request.which == "all":
             return candidate.work.cause.has_fire_time
 
-        def is_renewed(other: WorkRecord) -> bool:
-            if item := self._plan.items.get(other.key):
-                return item.action is not Action.MARK_DONE
-            is_later = (
-                other.outcome is Outcome.OPEN or other.decided_index > candidate.work.decided_index
-            )
-            return other.is_repeated and is_later and other.reason_code is not Reason.MARKED_DONE
+        if any(other.key in self._plan.items for other in candidate.needs):
+            return not self._request.mark_done
+        repeated = [
+            other
+            for other in candidate.needs
+            if other.is_repeated and other.reason_code is not Reason.MARKED_DONE
+        ]
+        return any(
+            other.outcome is Outcome.OPEN or self._is_newer(other, candidate.work)
+            for other in repeated
+        )
 
-        return any(map(is_renewed, candidate.needs))
+    def _is_newer(self, upstream: WorkRecord, work: WorkRecord) -> bool:
+        """Return whether upstream work ended after some work got its values, which reruns keep."""
+        context = self._contexts.get(work.run)
+        if upstream.decided_index > work.decided_index or not (context and context.first_run):
+            return upstream.decided_index > work.decided_index
+        if context.checked_us:
+            return upstream.decided_us > context.checked_us
+        first = self._queries.execution(context.first_run)
+        if first is None or not first["started_at"]:
+            return False
+        return upstream.decided_us > from_datetime(datetime.fromisoformat(first["completed_at"]))
 
-    def _context(
-        self, past: PastWork, candidate: Candidate, earlier: RunContext | None
-    ) -> RunContext:
+    def _context(self, past: PastWork, candidate: Candidate) -> RunContext:
         """Return the context of the new run: that of the earlier one, or a new one for its time."""
         job, work, _ = candidate
+        earlier = self._contexts.get(work.run)
         is_repeat = earlier is not None and work.outcome is not Outcome.SUCCEEDED
         if (
             earlier
@@ -212,12 +231,9 @@ class RepairPlanner:
         """Judge the dependencies of some work, given the items that are planned before it."""
 
         def expected(other: WorkRecord) -> WorkRecord:
-            item = self._plan.items.get(other.key)
-            if item and item.action is Action.MARK_DONE:
-                return structs.replace(other, status=Status.SUCCESS)
-            if item or other.key in self._repairs:
+            if other.key in self._plan.items or other.key in self._repairs:
                 return other.opened()
-            return other if other.job_id == candidate.job.id else other.with_stand_in()
+            return other.with_stand_in() if candidate.job.spec.accepts_stand_ins else other
 
         required = {name: [*map(expected, works)] for name, works in candidate.required.items()}
         return judge_repair(candidate.job, candidate.work.fire_us, required)
@@ -248,8 +264,12 @@ class RepairPlanner:
         if action is Action.MARK_DONE:
             return None
         for run in self._view.open_executions(job.id):
-            if run.full_context.stands_in_for == work.key and not run.full_context.deviation:
+            if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
                 return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
+        if self._is_overtaken(work, context) and not (
+            self._request.force or self._request.selection
+        ):
+            return LeftOut(work, "needs_force", "it was started by hand, and a later run succeeded")
         if job.spec.runs_elsewhere:
             return LeftOut(work, "cannot_run", "the job runs elsewhere; mark the work as done")
         if violation := self._view.residency_violation(job):
@@ -262,6 +282,13 @@ class RepairPlanner:
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
         return None
 
+    def _is_overtaken(self, work: WorkRecord, context: RunContext) -> bool:
+        """Return whether a manual start without inputs was followed by a success of its job."""
+        is_plain = context.cause is Trigger.MANUAL and not (
+            context.inputs or work.cause.has_fire_time
+        )
+        return is_plain and work.fire_us < self._done_us.get(work.job_id, 0)
+
     def _repeats_effect(self, job: Job, work: WorkRecord, action: Action) -> bool:
         """Return whether an `at_most_once` request could take effect for a second time."""
         if job.spec.is_workflow:  # a resume has its own list of risks
@@ -270,12 +297,13 @@ class RepairPlanner:
                 for step in graph_of(job).nodes
                 for part in jobs_within(job, step, self._view.job)
             ]
-            had_effect = action in (Action.RERUN, Action.RUN_AGAIN)
+            had_effect = action in (Action.RERUN, Action.RUN_AGAIN) or bool(work.stand_in)
         else:
-            senders, had_effect = [job], work.status not in (Status.FAILED, Status.SKIPPED)
-        return bool(had_effect or work.stand_in) and any(
-            sender.spec.has_at_most_once_request for sender in senders
-        )
+            senders, had_effect = (
+                [job],
+                not {work.status, work.with_stand_in().status} <= {Status.FAILED, Status.SKIPPED},
+            )
+        return had_effect and any(sender.spec.has_at_most_once_request for sender in senders)
 
     def _with_checkpoint(
         self, job: Job, work: WorkRecord, item: RepairItem
@@ -303,17 +331,11 @@ class RepairPlanner:
 
     def _add_outputs(self, past: PastWork, selected: list[Candidate]) -> None:
         """Add their outputs to the records of the work that a planned run reads."""
-        known, runs = self._plan.known, {}
-        for job, _, required in selected:
-            for work in (works[-1] for works in required.values() if works):
-                if not (job.spec.reads_upstream and work.key in known):
-                    continue
-                if work.status is Status.SUCCESS and work.reason_code is not Reason.MARKED_DONE:
-                    runs[work.key] = work.run
-                elif work.stand_in:
-                    runs[work.key] = work.stand_in[0]
-        outputs = past.outputs([*runs.values()])
+        known = self._plan.known
+        readers = (required for job, _, required in selected if job.spec.reads_upstream)
+        latest = [works[-1] for required in readers for works in required.values() if works]
+        read = [work for work in latest if work.key in known and work.status is Status.SUCCESS]
+        outputs = past.outputs([work.run for work in read])
         known |= {
-            key: structs.replace(known[key], outputs=outputs.get(run, {}))
-            for key, run in runs.items()
+            work.key: structs.replace(work, outputs=outputs.get(work.run, {})) for work in read
         }

@@ -4,19 +4,22 @@ WITH ends AS NOT MATERIALIZED (
     SELECT
         raft_index, raft_pos, id, job_id, job_name, namespace, trigger, status, reason, error, cause_line, method,
         status_code, attempts, node_id, started_at, completed_at, scheduled_time, scheduled_until, fire_times,
-        coalesce(fires, 1) AS fires, work_key, decides_work, {outcome} AS outcome, {reason} AS reason_code
+        coalesce(fires, 1) AS fires, work_key, decides_work, {outcome} AS outcome, {reason} AS reason_code,
+        trigger IN ('replay', 'backfill') OR (trigger = 'manual' AND work_key IS NOT NULL AND decides_work) AS is_repeated
     FROM chosen WHERE NOT contains(job_id, '.') AND fires IS DISTINCT FROM 0
 ),
 repeats AS MATERIALIZED (
     SELECT
         ends.*, coalesce(work_key, released_key) AS work,
         CASE WHEN contains(work, '/') OR trigger = 'workflow' THEN 'step'
-            WHEN contains(work, '@') THEN 'fire_time' ELSE 'request' END AS kind,
+            WHEN contains(work, '@') THEN 'fire_time'
+            WHEN outcome <> 'succeeded' AND stand_ins.id IS NOT NULL THEN 'stand_in' ELSE 'request' END AS kind,
         if(kind = 'fire_time', make_timestamp(try_cast(split_part(work, '@', 2) AS BIGINT)), scheduled_time) AS due_at,
         coalesce(make_timestamp((fire_times ->> '$[0][1]')::BIGINT), due_at) AS fire_time,
         max(completed_at) FILTER (trigger <> 'replay') OVER same_work AS lost_at
     FROM ends LEFT JOIN {released_repeats} USING (raft_index, raft_pos)
-    WHERE trigger IN ('replay', 'backfill', 'workflow') AND coalesce(decides_work, released_decides)
+    LEFT JOIN (SELECT id FROM chosen WHERE trigger = 'manual' AND work_key IS NOT NULL) AS stand_ins ON stand_ins.id = work_key
+    WHERE (is_repeated OR trigger = 'workflow') AND coalesce(decides_work, released_decides)
     WINDOW same_work AS (PARTITION BY job_id, work)
     QUALIFY row_number() OVER (same_work ORDER BY raft_index DESC, raft_pos DESC) = 1
 ),
@@ -51,7 +54,7 @@ UNION ALL BY NAME
 SELECT
     *, id AS work, if(work_key IS NULL OR outcome = 'succeeded', 'request', 'stand_in') AS kind,
     scheduled_time AS due_at, scheduled_time AS fire_time
-FROM ends WHERE trigger IN ('manual', 'event') AND id NOT IN (SELECT work FROM repeats)
+FROM ends WHERE trigger IN ('manual', 'event') AND NOT is_repeated AND id NOT IN (SELECT work FROM repeats)
 UNION ALL BY NAME
 FROM repeated_fires
 UNION ALL BY NAME

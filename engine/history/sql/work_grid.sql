@@ -14,7 +14,7 @@ chosen AS NOT MATERIALIZED (
 finished AS (
     SELECT
         job_id, zone, kind, fires, epoch_us(due_at) AS due_us, epoch_us(last_fire_time) AS last_us,
-        trigger IN ('replay', 'backfill') AS is_repeated,
+        is_repeated,
         CASE WHEN outcome = 'succeeded' AND is_repeated THEN 'repaired'
             WHEN outcome = 'missed' AND kind = 'request' AND reason_code = $replaced THEN 'skipped'
             ELSE outcome END AS state,

@@ -18,6 +18,7 @@ from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.cause import Cause, cause_in_response, cause_of
 from engine.model.runs.change import change_document, job_with_change
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.report import NO_REPORT, AttemptReport
@@ -94,12 +95,14 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
 def _work_columns(event: ExecutionEnded) -> Row:
     """Return a run's outcome and reason, its work, whether it decides that, and its move."""
     run, context = event.execution, event.execution.full_context
+    key = context.work if run.does_earlier_work or run.part else None
+    is_stand_in = key is None and bool(context.stands_in_us)
     return (
         event.outcome,
         event.reason_code or "",
-        context.work if run.is_repeat or run.part else context.stands_in_for or None,
-        event.decides_work,
-        to_json([(run.scheduled_us, context.original_us)]) if context.original_us else None,
+        fire_time_key(run.job_id, context.stands_in_us) if is_stand_in else key,
+        event.decides_work and not is_stand_in,
+        to_json([(context.work_us, context.original_us)]) if context.original_us else None,
     )
 
 

@@ -350,6 +350,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.dependencies.depends_on if self.dependencies else ()
 
     @property
+    def accepts_stand_ins(self) -> bool:
+        """Whether a manual run can take the place of upstream work without doing that very work."""
+        return not (self.reads_upstream or (self.dependencies and self.dependencies.options))
+
+    @property
     def reads_upstream(self) -> bool:
         """Whether the job reads the outputs of the jobs that it depends on."""
         return self.dependencies is not None and self.dependencies.reads_outputs

@@ -62,7 +62,9 @@ class RunContext(Value, frozen=True, kw_only=True):
         requested_by: the user or API key that asked for this repeat.
         is_partial: set if the first run had values that were not recorded.
         deviation: set for a manual run that does other work than the job's latest fire time.
-        stands_in_for: the lost fire time after which a user started this run without other inputs.
+        stands_in_us: the lost fire time for which a user started this run. If its values show
+            that it does the same, `work` is that fire time's. Otherwise it is only a stand-in.
+        checked_us: when a repair last made sure that no upstream work is newer than these values.
     """
 
     cause: Trigger = Trigger.MANUAL
@@ -82,7 +84,18 @@ class RunContext(Value, frozen=True, kw_only=True):
     requested_by: str = ""
     is_partial: bool = False
     deviation: Deviation | None = None
-    stands_in_for: str = ""
+    stands_in_us: Instant = 0
+    checked_us: Instant = 0
+
+    @property
+    def does_lost_work(self) -> bool:
+        """Whether a manual start does the work of the fire time `stands_in_us`."""
+        return bool(self.stands_in_us) and "@" in self.work
+
+    @property
+    def work_us(self) -> Instant:
+        """The time that the work stands for."""
+        return self.stands_in_us if self.does_lost_work else self.fire_us
 
     def for_repeat(self, run: ExecutionId, requested_by: str) -> RunContext:
         """Return the context of a run that repeats `run`, which had this context."""

@@ -92,14 +92,14 @@ def open_work(run: Execution) -> WorkRecord:
     return WorkRecord(
         key=context.work,
         job_id=run.job_id,
-        fire_us=run.scheduled_us,
-        last_us=run.scheduled_us,
+        fire_us=context.work_us,
+        last_us=context.work_us,
         original_us=context.original_us,
-        cause=context.cause,
+        cause=Trigger.SCHEDULE if context.does_lost_work else context.cause,
         outcome=Outcome.OPEN,
         status=Status.PENDING,
         run=run.id,
-        is_repeated=run.is_repeat,
+        is_repeated=run.does_earlier_work,
     )
 
 

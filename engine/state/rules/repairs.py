@@ -105,6 +105,7 @@ def advance(state: State, command: AdvanceRepair, context: Context) -> Decision:
 def _start_item(state: State, repair: Repair, item: RepairItem) -> Iterator[Event]:
     job, context = state.stable_version(state.jobs[item.job_id]), item.context
     assert context is not None
+    context = structs.replace(context, checked_us=state.now)
     if job.spec.reads_upstream and item.needs and not (item.checkpoint and context.upstream):
         context = structs.replace(context, upstream=outputs_of(needed_work(state, repair, item)))
     run = new_run(
@@ -125,7 +126,7 @@ def _start_item(state: State, repair: Repair, item: RepairItem) -> Iterator[Even
         yield end_execution(job, run, Status.SKIPPED, reason, state.now, code=Reason.DEPENDENCY)
         return
     if item.action is Action.MARK_DONE:
-        yield from mark_as_done(state, job, run, item.reason or repair.note)
+        yield from mark_as_done(state, job, run, repair.note)
         return
     if job.spec.is_workflow and (context.inputs or item.checkpoint):
         yield flow_prepared_event(state, job, run.id, context.inputs, checkpoint=item.checkpoint)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from engine.core import limits
 from engine.model.jobs.job import Concurrency, Job
-from engine.model.runs.context import Deviation, fire_time_key, first_context
+from engine.model.runs.context import Deviation, RunContext, fire_time_key, first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.released_reasons import released_reason
+from engine.state.dependencies import DEPENDENCIES_MET, check_dependencies
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     CancelExecution,
@@ -99,14 +100,22 @@ def _reject_start(state: State, job: Job, run: Execution) -> Rejected | None:
     return Rejected(code="CONFLICT", message=message, field=field, hint=hint)
 
 
-def _lost_fire_time(state: State, command: TriggerJob) -> str:
-    """Return the key of the lost fire time that a manual run tries to make up for, or ""."""
-    if command.trigger is not Trigger.MANUAL or command.deviation is Deviation.INPUTS:
-        return ""
-    lost_us = {
-        work.last_us for work in state.work.losses_of(command.job_id) if work.cause.has_fire_time
+def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunContext) -> RunContext:
+    """Link a manual run to the unsuccessful fire time that it does, or for which it stands in."""
+    lost = {
+        work.last_us: work.original_us
+        for work in state.work.losses_of(job.id)
+        if work.cause.has_fire_time
     }
-    return fire_time_key(command.job_id, command.latest_us) if command.latest_us in lost_us else ""
+    if (last := state.last_runs.get(job.id)) and last.status is Status.CANCELLED:
+        lost.setdefault(last.scheduled_us, 0)
+    fire_us = command.same_work_us
+    if fire_us in lost and check_dependencies(state, job, fire_us) == DEPENDENCIES_MET:
+        work = fire_time_key(job.id, fire_us)
+        return structs.replace(context, work=work, stands_in_us=fire_us, original_us=lost[fire_us])
+    if command.latest_us in lost and command.deviation is not Deviation.INPUTS:
+        return structs.replace(context, stands_in_us=command.latest_us)
+    return context
 
 
 def _was_done(state: State, command: TriggerJob) -> bool:
@@ -135,8 +144,9 @@ def _requested_run(state: State, job: Job, command: TriggerJob, context: Context
             context.at,
             initiator=actor,
             deviation=command.deviation if state.records_work else None,
-            stands_in_for=_lost_fire_time(state, command),
         )
+        if state.records_work and command.trigger is Trigger.MANUAL:
+            run_context = _for_lost_work(state, job, command, run_context)
     return new_run(
         state,
         job,

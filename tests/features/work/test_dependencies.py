@@ -174,6 +174,8 @@ async def test_a_dependent_gets_the_latest_outputs_of_its_upstream_work(pipeline
         "jobs/default/extract", {"webhook": {"url": "https://target.test/fixed"}}, method="PATCH"
     )
     await pipeline.repair("extract", which="all")
+    (letter,) = (await pipeline.call("dead-letters"))["dead_letters"]
+    await pipeline.call(f"executions/{letter['execution_id']}/replay", {})  # keeps the old file
     await pipeline.repair("load")
     assert pipeline.done == ["load/fixed"]
 
@@ -210,3 +212,11 @@ async def test_a_late_start_of_an_upstream_serves_only_one_fire_time(pipeline, w
     pipeline.run_until("13 09:00")
     await pipeline.call("repairs", {"jobs": ["load"]})
     assert pipeline.done == ["upload/11", "load/11"]
+
+
+async def test_a_manual_run_for_the_next_day_is_not_the_awaited_repair(pipeline):
+    await pipeline.add_chain("run.previous_date", wait_for_repair=True)
+    pipeline.failing = {"extract/10"}
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/extract/trigger", {})
+    assert pipeline.done == ["extract/11"]

@@ -3,6 +3,7 @@
 import pytest
 
 from engine.model.incident import AlertKind, Incident, NotificationReason
+from engine.state.messages.executions import CancelExecution
 
 NIGHT = ["extract/11", "load/11", "report/11"]
 
@@ -293,3 +294,36 @@ async def test_a_payment_is_only_repeated_by_force(pipeline):
     for force in (False, True):
         await pipeline.repair("pay", since="2027-03-11", which="all", force=force)
         assert pipeline.done == ["pay/11"] * force
+
+
+async def test_a_manual_run_with_the_input_of_a_lost_day_does_that_work(broken):
+    broken.failing = {"extract/11"}
+    await broken.call("jobs/default/extract/trigger", {"inputs": {"day": "2027-03-11"}})
+    broken.failing.clear()
+    await broken.call(f"executions/{await run_of(broken, 'extract')}/replay", {})
+    await broken.call("jobs/default/extract/trigger", {})
+    assert not (await broken.call("dead-letters"))["dead_letters"]
+    await broken.call("jobs/default/load/trigger", {})
+    await broken.repair("extract", downstream=True, parallel=1)
+    assert broken.done == ["load/11", "report/11", "report/12"]
+
+
+async def test_a_payment_that_a_manual_run_may_have_made_needs_force(pipeline):
+    await pipeline.add("pay", "0 2 * * *", "'all'", guarantee="at_most_once")
+    pipeline.failing = {"pay/all"}
+    pipeline.run_until("11 09:00")
+    pipeline.slow = {"pay/all"}
+    await pipeline.call("jobs/default/pay/trigger", {})
+    pipeline.door.store.apply(CancelExecution(id=pipeline.view.open_executions()[0].id))
+    assert [work["code"] for work in (await pipeline.repair("pay"))["left_out"]] == ["needs_force"]
+
+
+async def test_a_dependent_waits_for_work_that_a_repair_does_again(pipeline):
+    await pipeline.add_chain()
+    pipeline.run_until("11 02:50")
+    pipeline.slow = {"extract/11"}
+    await pipeline.repair("extract", since="2027-03-11", which="all")
+    pipeline.run_until("11 03:10")
+    pipeline.slow.clear()
+    pipeline.settle()
+    assert pipeline.done == NIGHT[:2]

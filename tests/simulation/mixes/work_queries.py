@@ -21,16 +21,17 @@ def work_of_jobs(runs, *, jobs, starts, ends, ended_since, whole, outstanding, w
         for run in runs
         if run["job_id"] in periods and run["completed_at"] >= ended_since
         if with_steps or run["trigger"] != "workflow"
-        if run["trigger"] in ("replay", "backfill")
+        if run["trigger"] in ("replay", "backfill", "manual")
         or run["run_outcome"] != "succeeded"
         or run["job_id"] in whole
     ]
+    stand_in_ids = {run["id"] for run in chosen if _is_stand_in(run)}
     found = [
         work
         for work in _work(chosen)
         if work["last"] >= periods[work["job_id"]][0] and work["due"] < periods[work["job_id"]][1]
         if with_steps or work["kind"] != "step"
-        if work["trigger"] != "manual" or not work["work_key"] or work["run_outcome"] == "succeeded"
+        if work["key"] not in stand_in_ids or work["run_outcome"] == "succeeded"
     ]
     found.sort(key=lambda work: (work["due"], work["raft_index"]), reverse=True)
     return [(json.dumps(_record(work), separators=(",", ":")),) for work in found[:most]]
@@ -53,8 +54,9 @@ def work_lost(runs, *, outcome, since, until, most, **filters):
         run
         for run in runs
         if run["completed_at"] >= since
-        if run["trigger"] in _REPEATS or run["run_outcome"] == outcome
+        if run["trigger"] in (*_REPEATS, "manual") or run["run_outcome"] == outcome
     ]
+    done = {run["work_key"] for run in chosen if run["decides_work"] and run["status"] == "success"}
     rows = [
         (
             *map(work.get, ("id", "job_id", "job_name", "namespace", "status")),
@@ -67,6 +69,7 @@ def work_lost(runs, *, outcome, since, until, most, **filters):
         )
         for work in _work(chosen)
         if work["run_outcome"] == outcome and work["completed_at"] < until
+        if not (_is_stand_in(work) and work["work_key"] in done)
     ]
     return sorted(rows, key=lambda row: (row[-4], *row[-2:]), reverse=True)[:most]
 
@@ -90,12 +93,27 @@ def last_started_run(runs, *, job, work, run, since):
 
 
 def stand_ins(runs, *, jobs, since):
-    return [
-        (run["job_id"], run["work_key"], run["id"])
+    order = ["failed", "cancelled", "unknown", "success"]
+    times = {run["id"]: int(run["work_key"].partition("@")[2]) for run in runs if _is_stand_in(run)}
+    rows = [
+        (run["job_id"], fire_us, run["id"], run["status"], run["raft_index"])
         for run in runs
-        if run["job_id"] in jobs and run["completed_at"] >= since and run["trigger"] == "manual"
-        if run["work_key"] and run["run_outcome"] == "succeeded" and not run["deviates"]
+        if run["job_id"] in jobs
+        and (run["started_at"] or 0) >= since
+        and run["started_at"]
+        and not run["deviates"]
+        if (fire_us := times.get(run["id"]) or times.get(run["work_key"]))
     ]
+    return sorted(rows, key=lambda row: (order.index(row[3]), row[4]))
+
+
+def _is_stand_in(run: Row) -> bool:
+    return run["trigger"] == "manual" and bool(run["work_key"]) and not run["decides_work"]
+
+
+def _is_repeated(run: Row) -> bool:
+    is_manual = run["trigger"] == "manual" and bool(run["work_key"]) and run["decides_work"]
+    return is_manual or run["trigger"] in ("replay", "backfill")
 
 
 QUERIES = (stand_ins, last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
@@ -110,7 +128,11 @@ def _work(runs: list[Row]) -> list[Row]:
         own = [work for work in repeats if work["job_id"] == run["job_id"]]
         if run["trigger"] == "schedule":
             works += _unrepeated(run, [work for work in own if work["kind"] == "fire_time"])
-        elif run["trigger"] not in _REPEATS and all(work["key"] != run["id"] for work in own):
+        elif (
+            run["trigger"] not in _REPEATS
+            and not _is_repeated(run)
+            and all(work["key"] != run["id"] for work in own)
+        ):
             works.append(_piece(run, run["id"], "request", *_times(run)[0]))
     return works
 
@@ -118,9 +140,11 @@ def _work(runs: list[Row]) -> list[Row]:
 def _repeats(runs: list[Row]) -> list[Row]:
     latest, lost_at = {}, defaultdict(int)
     for run in runs:
-        if run["trigger"] in _REPEATS and run["decides_work"]:
+        if (run["trigger"] in _REPEATS or _is_repeated(run)) and run["decides_work"]:
             key, (due, original) = run["work_key"], _times(run)[0]
             kind = "step" if "/" in key else "fire_time" if "@" in key else "request"
+            if kind == "fire_time" and not run["fire_times"]:
+                due = original = int(key.partition("@")[2])
             if run["trigger"] != "replay":
                 lost_at[key] = max(lost_at[key], run["completed_at"])
             work = _piece(run, key, kind, due, original) | {"lost_at": lost_at[key]}
@@ -171,7 +195,7 @@ def _record(work: Row) -> Row:
         "run": work["id"],
         "reason": work["cause_line"] or work["reason"] or "",
         "reason_code": work["reason_code"] or None,
-        "is_repeated": work["trigger"] in ("replay", "backfill"),
+        "is_repeated": _is_repeated(work),
         "decided_us": work["completed_at"],
         "decided_index": work["raft_index"],
     }
