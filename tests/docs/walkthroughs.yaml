@@ -175,7 +175,7 @@ scheduling/pauses:
   setup: job default/nightly-backup
   replace: {pau_0f3c...: $(last 'pau_\w+'), "2027-03-27": $(date -d tomorrow +%F)}
 scheduling/repairing-runs:
-  setup: STATUS=503 job default/report && run default/report
+  setup: job default/extract && STATUS=503 job default/report && run default/report
   replace: {exe_1f3a: $(last 'exe_\w+')}
 scheduling/templates:
   setup: echo https://hooks.example.com/services/a/b/c > slack-url.txt

@@ -430,6 +430,8 @@ class Referee:
             others = [key for key, run in self.runs.items() if run.execution.job_id == job.id]
             if job.spec.concurrency is Concurrency.REPLACE and not running:
                 others = [key for key in others if not self.runs[key].is_stopping]
+            if execution.is_repeat:  # it overtakes the runs that wait for their dependencies
+                others = [key for key in others if not self.runs[key].execution.after]
             if not running:  # a backfill does other work, so the new run waits for its turn
                 behind = [key for key in others if self.runs[key].execution.backfill]
             ensure(others == behind, f"{job.name}: {execution.id} overlaps {others}")
@@ -482,7 +484,10 @@ class Referee:
                 for key, other in self.runs.items()
                 if other.execution.job_id == execution.job_id
             ]
-            ensure(job_runs[0] == execution.id, f"{execution.id} passes {job_runs[0]} in the queue")
+            # A repeat overtakes a run that waits for its dependencies.
+            may_pass = execution.is_repeat and self.runs[job_runs[0]].execution.after
+            is_in_turn = job_runs[0] == execution.id or may_pass
+            ensure(is_in_turn, f"{execution.id} passes {job_runs[0]} in the queue")
         run.execution, run.running = execution, True
         if run.semaphores is None:
             self._takes_places(run)

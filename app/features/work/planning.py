@@ -11,7 +11,7 @@ from typing import Final, Literal, NamedTuple
 from msgspec import json, structs
 
 from app.api.problems import invalid
-from app.features.work.candidates import Candidate, find_candidates
+from app.features.work.candidates import Candidate, find_candidates, redundant_starts
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import in_dependency_order
@@ -23,7 +23,6 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.queries.work import last_done
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
@@ -86,7 +85,7 @@ class RepairPlanner:
         }
         self._open_runs = view.open_executions()
         self._contexts: dict[str, RunContext] = {}
-        self._done_us: dict[JobId, Instant] = {}
+        self._redundant = set[str]()
         self._plan = RepairPlan(view.applied_index)
 
     def plan(
@@ -114,9 +113,8 @@ class RepairPlanner:
         self._contexts = contexts_of(
             self._history, {work.run for _, work, _ in selected if work.run}
         )
-        if starts := [work for _, work, _ in selected if not work.cause.has_fire_time]:
-            since_us = min(work.fire_us for work in starts)
-            self._done_us = last_done(self._history, {work.job_id for work in starts}, since_us)
+        if not (self._request.force or self._request.selection):
+            self._redundant = redundant_starts(self._history, past, selected, self._contexts)
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
@@ -266,10 +264,8 @@ class RepairPlanner:
         for run in self._view.open_executions(job.id):
             if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
                 return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
-        if self._is_overtaken(work, context) and not (
-            self._request.force or self._request.selection
-        ):
-            return LeftOut(work, "needs_force", "it was started by hand, and a later run succeeded")
+        if work.key in self._redundant:
+            return LeftOut(work, "needs_force", "another run has the inputs of this manual start")
         if job.spec.runs_elsewhere:
             return LeftOut(work, "cannot_run", "the job runs elsewhere; mark the work as done")
         if violation := self._view.residency_violation(job):
@@ -281,13 +277,6 @@ class RepairPlanner:
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
         return None
-
-    def _is_overtaken(self, work: WorkRecord, context: RunContext) -> bool:
-        """Return whether a manual start without inputs was followed by a success of its job."""
-        is_plain = context.cause is Trigger.MANUAL and not (
-            context.inputs or work.cause.has_fire_time
-        )
-        return is_plain and work.fire_us < self._done_us.get(work.job_id, 0)
 
     def _repeats_effect(self, job: Job, work: WorkRecord, action: Action) -> bool:
         """Return whether an `at_most_once` request could take effect for a second time."""

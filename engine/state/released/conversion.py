@@ -39,8 +39,8 @@ def convert_records(state: State) -> None:
         ledger.set_timeline(
             job_id, [_converted(state, work) for work in released_timeline(state, job_id)]
         )
-    for job_id, last in state.last_runs.items():
-        if last.released_loss or last.failures:
+    for job_id in state.jobs:  # a snapshot does not keep the order of `last_runs`
+        if (last := state.last_runs.get(job_id)) and (last.released_loss or last.failures):
             ledger.set_losses(job_id, _losses(state, job_id, last))
             state.last_runs[job_id] = structs.replace(last, released_loss=UNSET)
     for key, run in state.executions.items():
@@ -82,6 +82,12 @@ def _from_fate(job_id: JobId, fate: FireOutcome) -> WorkRecord:
 
 def _converted(state: State, work: WorkRecord) -> WorkRecord:
     """Return an upstream's work with its own outcome, if a later run has reopened it."""
+    if not work.run:  # it stands for the whole time in which the job is disabled
+        return structs.replace(work, key=range_key(work.job_id, work.fire_us, work.last_us))
+    if work.is_range:  # its count is unknown, so only a repair of its last fire time settles it
+        work = structs.replace(
+            work.at(work.last_us), fire_us=work.fire_us, fires=work.last_us - work.fire_us
+        )
     if work.key in state.repairs:
         work = structs.replace(work, decided_us=state.repairs[work.key])
     run = state.executions.get(work.run)

@@ -10,6 +10,7 @@ from engine.state.entry import Entry, encode
 from engine.state.health import LOSSES_MAX
 from engine.state.messages.executions import FiresSkipped, Skip, StartExecutions
 from engine.state.messages.jobs import DeleteJob
+from engine.state.released.conversion import convert_records
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import NOW, ONCE, Machine
 from tests.kit.jobs import DAY
@@ -57,6 +58,18 @@ def test_a_waiting_run_survives_the_upgrade():
     machine.report(upstream)
     assert machine.view.next_in_line(9) == [machine.runs[dependent]]
     assert machine.runs[machine.start(dependent)].status == "running"
+
+
+def test_the_conversion_is_the_same_after_a_snapshot():
+    machine = Machine(5)
+    for name in "ab":
+        machine.add(name, **ONCE)
+    for name in "ba":
+        machine.report(machine.fire(name), "failed")
+    restored = decode_state(encode_state(machine.state))
+    for state in (machine.state, restored):
+        convert_records(state)
+    assert [*encode_state(restored)] == [*encode_state(machine.state)]
 
 
 def test_plain_successes_and_deleted_jobs_leave_no_record(machine):

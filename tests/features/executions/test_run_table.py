@@ -74,7 +74,7 @@ def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None
     rerun = node.client.executions.replay(repaired)["replay_execution_id"]
     node.door.begin(rerun)
     node.door.finish(rerun)
-    assert "with a backfill" in app.warning[0].value
+    assert "on the Work page" in app.warning[0].value
     shown = texts(press(app, "Rerun 3 runs"))
     assert "Rerunning 2 runs" in shown
     assert "already rerun" in shown

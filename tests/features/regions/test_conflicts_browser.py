@@ -44,6 +44,7 @@ def served(tmp_path: Path) -> Iterator[list[ServedNode]]:
                 await region.write("PATCH", PATH, {"description": f"by {region.name}"})
             eu.is_cut = us.is_cut = False
             await eu.until("regions/-/conflicts", lambda conflicts: conflicts["total"])
+            await eu.until(PATH, lambda job: job["description"] == "by us")
 
     try:
         with ThreadPoolExecutor(1) as apart:  # separate from the browser's event loop

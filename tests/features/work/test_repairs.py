@@ -327,3 +327,14 @@ async def test_a_dependent_waits_for_work_that_a_repair_does_again(pipeline):
     pipeline.slow.clear()
     pipeline.settle()
     assert pipeline.done == NIGHT[:2]
+
+
+async def test_failed_attempts_at_an_older_day_are_not_each_repeated(broken):
+    broken.run_until("13 09:00")
+    broken.failing = {"extract/11"}
+    for _ in range(2):
+        await broken.call("jobs/default/extract/trigger", {"inputs": {"day": "2027-03-11"}})
+    broken.failing.clear()
+    for expected in (["extract/11", "extract/12"], []):
+        repair = await broken.repair("extract")
+        assert (broken.done, len(repair["left_out"])) == (expected, 2)
