@@ -65,7 +65,8 @@ class ChainWorld(RepairWorld):
         await self._settle()
 
         is_waived = any(work.may_be_waived for work in model.fires.values())
-        request = RepairRequest(downstream=True, which="incomplete" if is_waived else "outstanding")
+        which = "incomplete" if is_waived else "outstanding"
+        request = RepairRequest(downstream=True, which=which, force=True)  # with all manual starts
         await owner.repair("job0", request)
         await self._settle()
         ensure(not model.undone(), f"loss: the last repair leaves out {model.undone()}")
