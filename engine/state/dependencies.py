@@ -57,7 +57,10 @@ def as_dependency(state: State, work: WorkRecord, dependent: Job | None = None) 
     if dependent is None or dependent.spec.accepts_stand_ins:
         work = work.with_stand_in()
     if work.status is Status.PENDING:
-        return work
+        if work.run in state.executions:
+            return work
+        # A repair recorded it as open, and its run has ended without deciding it.
+        work = structs.replace(work, status=Status.SKIPPED, reason="its repeat has no result")
     run = open_run(state, work.job_id, work.key)
     if run and (run.repair or work.status is not Status.SUCCESS):
         return work.opened(run.id)

@@ -76,6 +76,8 @@ def started(state: State, event: RepairStarted) -> None:
         own = ledger.records.get(work.key)
         if own is None or not own.job_id:  # an earlier release recorded only that it was settled
             own = work
+        elif own.outcome is Outcome.OPEN and own.run not in state.executions:
+            own = work  # an earlier repair recorded a repeat that then decided nothing
         elif own.run == work.run:  # outputs are not stored before a job has dependents
             own = structs.replace(
                 own, outputs=own.outputs or work.outputs, stand_in=work.stand_in or own.stand_in

@@ -122,7 +122,7 @@ def _was_done(state: State, command: TriggerJob) -> bool:
     """Return whether repeated work has succeeded. The state may know more than the proposer did."""
     if (context := command.repeats) is None:
         return False
-    if known := state.work.records.get(context.work):
+    if (known := state.work.records.get(context.work)) and known.outcome is not Outcome.OPEN:
         return known.outcome is Outcome.SUCCEEDED
     last = state.last_runs.get(command.job_id)
     is_latest = last is not None and (last.scheduled_us, last.status) == (

@@ -338,3 +338,16 @@ async def test_failed_attempts_at_an_older_day_are_not_each_repeated(broken):
     for expected in (["extract/11", "extract/12"], []):
         repair = await broken.repair("extract")
         assert (broken.done, len(repair["left_out"])) == (expected, 2)
+
+
+async def test_a_repair_ends_if_the_rerun_that_it_waits_for_is_cancelled(broken):
+    broken.run_until("17 09:00")
+    broken.slow = {"extract/11"}
+    rerun = await broken.call(f"executions/{await run_of(broken, 'extract')}/replay", {})
+    repair = await broken.repair("load", until="2027-03-12")
+    broken.door.store.apply(CancelExecution(id=rerun["replay_execution_id"]))
+    broken.settle()
+    assert states(await broken.call(f"repairs/{repair['id']}")) == ["blocked"]
+    broken.slow.clear()
+    await broken.repair("extract", until="2027-03-12", downstream=True)
+    assert broken.done == NIGHT
