@@ -1,4 +1,4 @@
-"""What the pages of runs and jobs say about their work: whether it is done, and how to do it."""
+"""Shows on the pages of runs and jobs whether their work is done, and offers a repair."""
 
 from __future__ import annotations
 

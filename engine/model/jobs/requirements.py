@@ -31,7 +31,7 @@ _PHRASES: Final = {
 
 
 class Verdict(NamedTuple):
-    """What a run `awaits`, or which `unmet` work rules it out. With neither, it can start.
+    """The work that a run `awaits`, or that is `unmet`. With neither, the run can start.
 
     `experiment` is set if only injected failures rule it out.
     """

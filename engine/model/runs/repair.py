@@ -12,7 +12,7 @@ from engine.model.workflows.checkpoint import Checkpoint
 
 
 class Action(StrEnum):
-    """What a repair does about a piece of work."""
+    """The action that a repair takes for a piece of work."""
 
     RUN = "run"
     RERUN = "rerun"

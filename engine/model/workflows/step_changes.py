@@ -18,7 +18,7 @@ Path: TypeAlias = tuple[str, ...]
 
 
 class Given(NamedTuple):
-    """What a run gives its steps: their definitions, and the variables other than `steps`."""
+    """The definitions of a run's steps, and its variables other than `steps`."""
 
     graph: Graph
     values: Mapping[str, Any]
