@@ -28,7 +28,7 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
     with st.popover(label, icon=":material/replay:", type="primary"):
         st.markdown(f"The new run uses the current version of the workflow, **version {version}**.")
         inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
-        request: types.Restart = {"inputs": inputs}
+        request: types.Restart = {"inputs": inputs, "repeat_changed": True}
         risks = _preview(console, run, request)
         consent_key = subject_key("force_resume", identity, risks)
         may_repeat = risks is None or bool(risks)

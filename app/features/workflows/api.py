@@ -52,6 +52,7 @@ from app.features.workflows.schemas import (
 from app.features.workflows.worker_results import open_results
 from app.node.sensitive_requests import marked_output
 from app.node.services import Services
+from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import Problem
@@ -273,7 +274,8 @@ async def restart_workflow_run(
     """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
-    undone, are listed in `from`, would be given other values, or follow a step that is repeated.
+    undone, are listed in `from`, or follow a step that is repeated. Set `repeat_changed` to also
+    repeat those that would be given other values.
     Resuming the same run a second time requires `force`.
     """
     services, job = services_of(request), _find(request, ref)
@@ -300,16 +302,20 @@ async def preview_resume(request: Request, ref: str, run: str) -> Reply[ResumePr
 
 async def _read_resume(request: Request, job: Job) -> tuple[ResumeOptions, bool]:
     """Return the options of a requested resume, and whether it is forced."""
-    body = await read_fields(request, ("from", "reuse", "inputs", "force"))
+    body = await read_fields(request, ("from", "repeat_changed", "reuse", "inputs", "force"))
     options = ResumeOptions(
         inputs=inputs_of(body),
         restart_from=_step_names(body, "from", job),
+        repeats_changed=_flag(body, "repeat_changed"),
         reuse=_step_names(body, "reuse", job),
     )
-    force = body.get("force", False)
-    if not isinstance(force, bool):
-        raise invalid("force", "is not a boolean", "true or false")
-    return options, force
+    return options, _flag(body, "force")
+
+
+def _flag(body: Mapping[str, Any], field: str) -> bool:
+    if not isinstance(value := body.get(field, False), bool):
+        raise invalid(field, "is not a boolean", "true or false")
+    return value
 
 
 def _step_names(body: Mapping[str, Any], field: str, job: Job) -> list[str]:
@@ -347,6 +353,10 @@ async def _resume(
             hint = "set force (--force in chronosctl) to resume it anyway"
             problems = tuple(Problem("force", risk, hint) for risk in reversed(plan.risks))
             raise Refused("CONFLICT", message, problems)
+    if plan.warnings:
+        first, *others = dict.fromkeys(plan.warnings)
+        message = f"{first} (and {len(others)} more)" if others else first
+        add_warning("job", (job.namespace, job.name), "repeat_changed", message)
     fresh = await services.gate.executions.restart(
         plan.checkpoint,
         overrides=plan.inputs,
@@ -412,7 +422,8 @@ async def _mark_step(
     elif state.get("note") != mark.note:  # otherwise the request is repeated after the run's end
         if state["status"] in ("success", "reused"):
             raise Refused("CONFLICT", f"step {node} is already done")
-        run = await _resume(request, job, run, key, ResumeOptions(marks={node: mark}), force=force)
+        options = ResumeOptions(marks={node: mark}, repeats_changed=False)
+        run = await _resume(request, job, run, key, options, force=force)
     return answer(await _run_document(services, job, run))
 
 

@@ -187,7 +187,7 @@ def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Ou
     _show(data, output)
 
 
-@app.command("restart", hidden=True)
+@app.command("restart", hidden=True, help="Resume a workflow run, and reuse its changed steps too.")
 @app.command()
 def resume(
     context: typer.Context,
@@ -222,6 +222,8 @@ def resume(
         request: types.Restart = {"from": steps or [], "inputs": values}
         if force:  # older nodes reject the field
             request["force"] = True
+        if context.info_name == "resume":
+            request["repeat_changed"] = True
         if reuse:
             request["reuse"] = reuse
         if dry_run:

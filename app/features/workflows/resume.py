@@ -56,6 +56,7 @@ class ResumeOptions:
 
     Attributes:
         restart_from: the steps to repeat, with those after them.
+        repeats_changed: whether steps whose definitions or values have changed are repeated.
         reuse: the steps to reuse although their definitions or values have changed.
         inputs: the inputs that replace those of the finished run.
         marks: the steps that the user now marks as done or skipped.
@@ -63,6 +64,7 @@ class ResumeOptions:
     """
 
     restart_from: Collection[str] = ()
+    repeats_changed: bool = True
     reuse: Collection[str] = ()
     inputs: Mapping[str, Any] = field(default_factory=dict)
     marks: Mapping[str, StepMark] = field(default_factory=dict)
@@ -76,12 +78,14 @@ class ResumePlan(NamedTuple):
         checkpoint: the work that the new run reuses.
         steps: what happens to each step, and why.
         risks: the work that could be done twice. If there is any, the user must consent.
+        warnings: the steps that are reused although they have changed.
         inputs: the inputs that the new run overrides. UNSET stands for the default.
     """
 
     checkpoint: Checkpoint
     steps: list[ResumeStep]
     risks: list[str]
+    warnings: list[str]
     inputs: Mapping[str, Any] = {}
 
 
@@ -191,12 +195,13 @@ class ResumePlanner:
         repaired, risks = self._add_later_runs(job, past)
         marked = {*work.marks, *repaired}
         values = ResumeValues(self._view, job, past, context)
-        sub_runs, sub_risks = self._plan_sub_runs(job, past, values, options.restart_from)
+        sub_runs, sub_risks, warnings = self._plan_sub_runs(job, past, values, options)
         changes = StepChanges(self._view, job, values, work, [*options.reuse, *marks])
+        relisted = changes.relisted if options.repeats_changed else []
         repeats_of = partial(
             steps_to_repeat,
             graph,
-            work.failed(graph) + changes.relisted,
+            work.failed(graph) + relisted,
             {*filter(work.had_effect, graph.nodes)},
             partial=partly_done(sub_runs),
             requested=options.restart_from,
@@ -204,9 +209,12 @@ class ResumePlanner:
             outdated=outdated_steps(graph, past.steps, past.start.steps).difference(work.marks),
         )
         repeats = changes.propagate(repeats_of, unsuccessful)
+        if not options.repeats_changed:
+            repeats = changes.decisions_only(repeats_of)
+            warnings += changes.reuse_warnings(repeats)
         # A new mark stands, but a cleanup must follow the setup that is now repeated.
         standing = [node for node in marks if not graph.nodes[node].undoes]
-        done = past.checkpoint(graph, sub_runs, changes.relisted)
+        done = past.checkpoint(graph, sub_runs, relisted)
         checkpoint = done.without(graph, repeats.steps.difference(standing))
         checkpoint.marks.update(marks)
 
@@ -216,7 +224,7 @@ class ResumePlanner:
         reasons = dict.fromkeys(work.failed(graph), "it did not succeed") | changes.reasons
         reasons |= dict.fromkeys(changes.relisted, "its list has changed")
         reasons |= dict.fromkeys(options.restart_from, "it was chosen as a starting point")
-        return ResumePlan(checkpoint, preview_steps(graph, checkpoint, reasons), risks)
+        return ResumePlan(checkpoint, preview_steps(graph, checkpoint, reasons), risks, warnings)
 
     def _add_later_runs(self, workflow: Job, past: PastRun) -> tuple[set[str], list[str]]:
         """Add the steps that were repaired separately. Return them, and other repeats as risks."""
@@ -236,11 +244,12 @@ class ResumePlanner:
         return repaired, risks
 
     def _plan_sub_runs(
-        self, workflow: Job, past: PastRun, values: ResumeValues, restart_from: Collection[str]
-    ) -> tuple[dict[str, dict[str, Checkpoint]], list[str]]:
-        """Return where unfinished sub-workflows continue, by step and entry key, and the risks."""
+        self, workflow: Job, past: PastRun, values: ResumeValues, options: ResumeOptions
+    ) -> tuple[dict[str, dict[str, Checkpoint]], list[str], list[str]]:
+        """Return where sub-workflows continue, by step and entry key, with risks and warnings."""
         graph, sub_runs, risks = graph_of(workflow), dict[str, dict[str, Checkpoint]](), []
-        restarted = graph.with_descendants(restart_from)
+        restarted, warnings = graph.with_descendants(options.restart_from), []
+        inherited = ResumeOptions(repeats_changed=options.repeats_changed)
         for node in graph.nodes:
             job = self._view.job(name) if (name := job_run_by(workflow.spec, node)) else None
             if job is None or not job.spec.is_workflow or not (runs := past.sub_runs(node)):
@@ -258,10 +267,11 @@ class ResumePlanner:
                 context = inner.context
                 if key in entries:
                     context = values.sub_context(node, entries[key], context)
-                plan = self._plan(job, inner, context, ResumeOptions())
+                plan = self._plan(job, inner, context, inherited)
                 sub_runs.setdefault(node, {})[key] = plan.checkpoint
                 risks += plan.risks
-        return sub_runs, risks
+                warnings += plan.warnings
+        return sub_runs, risks, warnings
 
     def _latest_resume(self, job: Job, run: ExecutionId) -> tuple[Mapping[str, Any] | None, str]:
         """Follow a run's resumes. Return the last finished run, and the ID of an open one or ""."""

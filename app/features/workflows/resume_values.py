@@ -17,7 +17,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.inputs import resolve_expressions
 from engine.model.workflows.checkpoint import NO_ENTRY, entry_keys, entry_path
-from engine.model.workflows.step_changes import Given, changed_value, paths_in
+from engine.model.workflows.step_changes import RunValues, changed_value, paths_in
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of
 from engine.scheduler.run_values import completed_context, previous_fire_time, variables_of
 from engine.scheduler.step_values import StepValues
@@ -38,8 +38,8 @@ class ResumeValues:
 
     def __init__(self, view: View, job: Job, past: PastRun, context: RunContext):
         self._view, self._job, self._context = view, job, context
-        self.earlier = Given(past.graph, earlier_values(view, job, past))
-        self.now = Given(graph_of(job), self._new_values(past.id))
+        self.earlier = RunValues(past.graph, earlier_values(view, job, past))
+        self.now = RunValues(graph_of(job), self._new_values(past.id))
         self.with_new_id = self._new_values(_NEW_RUN)
 
     def _new_values(self, run: ExecutionId) -> dict[str, Any]:

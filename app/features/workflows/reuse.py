@@ -76,6 +76,37 @@ class StepChanges:
                 return repeats
             self.reasons |= {name: found[name] for name in added}
 
+    def decisions_only(self, repeats_of: Callable[..., Repeats]) -> Repeats:
+        """Return what is repeated if changed steps are reused, as releases up to 0.1.3 do.
+
+        New steps still run, decisions on a changed input are made again, and what follows is
+        repeated.
+        """
+        earlier, now, nodes = self._values.earlier, self._values.now, self._graph.nodes
+        affected = set[str]()
+        inputs = [("inputs", name) for name in earlier.values["inputs"]]
+        if changed_value(inputs, earlier.values, now.values):
+            affected = {*self.relisted} | {
+                name
+                for name in nodes
+                if changed_value(self._paths[name], earlier.values, now.values)
+            }
+            affected |= self._readers_of(affected, nodes)
+        decisions = [name for name in affected if nodes[name].type in ("condition", "approval")]
+        added = nodes.keys() - earlier.graph.nodes.keys()
+        repeats = repeats_of(changed=[*decisions, *(added & self.reasons.keys())])
+        return repeats._replace(steps=repeats.steps | computed_steps(self._graph, affected))
+
+    def reuse_warnings(self, repeats: Repeats) -> list[str]:
+        """Return a warning for each finished step that is not repeated despite a change."""
+        reasons = self.reasons | dict.fromkeys(self.relisted, "its list has changed")
+        return [
+            f"step {name} is reused, but chronosctl workflow resume would repeat it, "
+            f"because {reasons[name]}"
+            for name in self._done
+            if name in reasons and name not in repeats.steps
+        ]
+
     def _run_id_readers(self, repeats: Repeats) -> dict[str, str]:
         """Return the finished steps that would disagree with the new run about `run.id`."""
         ids = self._values.now.values, self._values.with_new_id
@@ -91,14 +122,18 @@ class StepChanges:
         """Return the finished steps that read a result which the new run replaces."""
         sources = {*failed, *self.relisted, *self._graph.with_descendants(self.reasons)}
         sources |= repeats.steps - computed_steps(self._graph, repeats.steps)
-        downstream, readers = self._graph.following(sources), dict[str, str]()
-        while found := [
+        reason = "it reads the result of a step that runs again"
+        return dict.fromkeys(self._readers_of(sources, self._done), reason)
+
+    def _readers_of(self, sources: set[str], steps: Collection[str]) -> set[str]:
+        """Return those of `steps` that read the result of a source, directly or through others."""
+        downstream, readers = self._graph.following(sources), set[str]()
+        while found := {
             name
-            for name in self._done
+            for name in steps
             if name not in readers and self._reads(name, sources, follows=name in downstream)
-        ]:
-            readers |= dict.fromkeys(found, "it reads the result of a step that runs again")
-            sources.update(found)
+        }:
+            sources, readers = sources | found, readers | found
         return readers
 
     def _reads(self, name: str, sources: set[str], *, follows: bool) -> bool:

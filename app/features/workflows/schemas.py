@@ -87,6 +87,13 @@ class Restart(ApiModel):
         alias="from",
         description="The steps to resume from. Defaults to the steps that failed.",
     )
+    repeat_changed: bool = Field(
+        False,
+        description=(
+            "Repeat the successful steps whose definitions or values have changed. Otherwise, "
+            "they are reused with a warning, and only conditions and approvals are decided again."
+        ),
+    )
     reuse: list[str] = Field(
         [], description="Steps to reuse although their definitions or values have changed."
     )
@@ -101,7 +108,7 @@ class Restart(ApiModel):
 
 
 class ResumeStep(ResponseModel):
-    """What a resume would do with a workflow step."""
+    """A workflow step in the preview of a resume."""
 
     step: str
     action: Literal["run", "continue", "reuse", "skip"]
@@ -110,7 +117,7 @@ class ResumeStep(ResponseModel):
 
 
 class ResumePreview(ResponseModel):
-    """What resuming a workflow run would do."""
+    """The preview of the resume of a workflow run."""
 
     steps: list[ResumeStep]
     """The steps in order, without compensations and steps that only connect edges."""

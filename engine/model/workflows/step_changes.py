@@ -17,7 +17,7 @@ Path: TypeAlias = tuple[str, ...]
 """A value that an expression reads, such as `("inputs", "day")`."""
 
 
-class Given(NamedTuple):
+class RunValues(NamedTuple):
     """The definitions of a run's steps, and its variables other than `steps`."""
 
     graph: Graph
@@ -87,7 +87,7 @@ def has_same_request(earlier: Node, now: Node) -> bool:
     )
 
 
-def has_same_list(name: str, earlier: Given, now: Given) -> bool:
+def has_same_list(name: str, earlier: RunValues, now: RunValues) -> bool:
     """Return whether a step's fan-out list, if it has one, is computed from the same values."""
     each = now.graph.nodes[name].each
     is_edited = name not in earlier.graph.nodes or each != earlier.graph.nodes[name].each

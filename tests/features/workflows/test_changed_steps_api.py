@@ -16,9 +16,14 @@ EDGES = ["extract -> build", "build -> check"]
 DAY_AND_PATH = {"day": "1", "path": "raw${{ inputs.day }}", "file": "${{ inputs.path }}.csv"}
 
 
+class ChangedWorkflows(Workflows):
+    async def resume(self, run, **options):
+        return await super().resume(run, repeat_changed=True, **options)
+
+
 @pytest.fixture
 def workflows(door, client):
-    return Workflows(door, client)
+    return ChangedWorkflows(door, client)
 
 
 async def edit(client, **patch):
@@ -26,6 +31,7 @@ async def edit(client, **patch):
 
 
 async def preview(client, run, **body):
+    body["repeat_changed"] = True
     return await response_data(client.post(f"{PATH}/runs/{run['id']}/resume-preview", json=body))
 
 
@@ -87,7 +93,7 @@ async def test_a_renamed_or_edited_payment_needs_consent(workflows, client, patc
     await edit(client, **patch)
     (risk,) = (await preview(client, run))["risks"]
     assert "step pay is at_most_once" in risk
-    assert risk in await workflows.rejection(run)
+    assert risk in await workflows.rejection(run, repeat_changed=True)
     await workflows.resume(run, force=True)
     assert workflows.called == ["pay2", "mail"]
 
@@ -190,3 +196,23 @@ def test_a_script_that_does_not_get_the_workflows_timeout_produces_a_warning(ste
     spec, _ = parse_job(as_job({"name": "long", "timeout": "4h", "nodes": nodes}))
     assert [problem.field for problem in workflow_warnings(spec)] == ["nodes.a.timeout"] * is_warned
     assert level_needed_by(spec) == (6, "run.work_id in an expression")
+
+
+async def test_without_repeat_changed_an_edited_step_is_reused_with_a_warning(workflows, client):
+    await workflows.create(CHAIN, *EDGES)
+    run = await workflows.start(broken=["check"])
+    await edit(client, nodes={"build": call("rebuild")})
+    workflows.broken, workflows.called = set(), []
+    response = await client.post(f"{PATH}/runs/{run['id']}/restart")
+    workflows.finish()
+    assert workflows.called == ["check"]
+    assert "step build is reused, but" in response.headers["X-Chronos-Warnings"]
+
+
+async def test_without_repeat_changed_a_step_still_follows_an_inserted_step(workflows, client):
+    await workflows.create(CHAIN, *EDGES)
+    run = await workflows.start(broken=["check"])
+    edges = ["extract -> dedupe", "dedupe -> build", "build -> check"]
+    await edit(client, nodes={"dedupe": call("dedupe")}, edges=edges)
+    await workflows.start(f"runs/{run['id']}/restart")
+    assert workflows.called == ["dedupe", "build", "check"]

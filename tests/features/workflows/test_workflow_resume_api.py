@@ -43,8 +43,8 @@ class Workflows(FakeLeader):
     async def resume(self, run, **options):
         return await self.start(f"runs/{run['id']}/restart", **options)
 
-    async def rejection(self, run):
-        response = await self.client.post(f"{PATH}/runs/{run['id']}/restart")
+    async def rejection(self, run, **body):
+        response = await self.client.post(f"{PATH}/runs/{run['id']}/restart", json=body)
         assert response.status_code == 409, response.text
         return response.text
 
@@ -331,7 +331,7 @@ async def test_a_condition_on_a_changed_input_is_evaluated_again(workflows, amou
         config = {"workflow": "inner", "inputs": {"amount": "${{ inputs.amount }}"}}
         await workflows.create({"sub": {"type": "sub_workflow", "config": config}}, inputs=inputs)
     await workflows.resume(await workflows.start(broken=["pay"]), inputs={"amount": 5000})
-    assert workflows.called == ["log5000", "review"]
+    assert workflows.called == ["review"]
 
 
 @pytest.mark.parametrize(

@@ -32,3 +32,35 @@ class ResumeAfterCorrection(Setup):
         self.call("PATCH", path, {"nodes": {"load": {"config": {"url": f"{self.url}/load"}}}})
         self.wait_for_run(self.call("POST", f"{path}/runs/{self.failed}/restart", {})["id"])
         assert [request.path for request in self.received] == ["/load"]
+
+
+class RestartWithRenewedInput(Setup):
+    """A step that succeeded with the earlier input, and logs `run.id`, is not sent again."""
+
+    since = "0.1.2"
+    documents = """
+        kind: workflow
+        name: renewed
+        inputs: {ticket: old}
+        nodes:
+          pay:
+            type: http
+            config: {url: "TARGET/pay?${{ inputs.ticket }}", body: "${{ size(run.id) > 0 }}"}
+          mail:
+            type: http
+            config: {url: "TARGET/mail?${{ inputs.ticket }}", body: "${{ size(run.id) > 0 }}"}
+            retry_policy: {max_attempts: 1}
+        edges: [pay -> mail]
+    """
+
+    def respond(self, request):
+        return 401 if request.path == "/mail?old" else 200, {}, b"{}"
+
+    def store(self):
+        super().store()
+        self.failed = self.run("renewed", "failed")["id"]
+
+    def use(self):
+        restart = "workflow", "restart", "default/renewed", self.failed
+        self.wait_for_run(self.chronosctl(*restart, "--input", "ticket=new").split()[0])
+        assert [request.path for request in self.received] == ["/mail?new"]
