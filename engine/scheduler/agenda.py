@@ -332,8 +332,10 @@ class Agenda:
             self._record_job_error(job, error)
         redrives = plan_redrives(view, epoch=epoch, now=now)
         planned: list[Repeats] = [*commands, *redrives]
-        with contained("repair", "all"):
-            planned += (AdvanceRepair(epoch=epoch, id=key) for key in view.repairs_to_advance(now))
+        for repair_id in view.running_repairs():
+            with contained("repair", repair_id):
+                if view.can_advance(repair_id, now):
+                    planned.append(AdvanceRepair(epoch=epoch, id=repair_id))
         if not self._suspended:
             return planned
         self._suspended = {key: until for key, until in self._suspended.items() if until > now}

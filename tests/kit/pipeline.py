@@ -128,7 +128,9 @@ class Pipeline:
         yield view.begin_command(view.next_in_line(100), epoch, now)
         yield from plan_backfills(view, epoch=epoch, now=now)[0]
         yield from plan_redrives(view, epoch=epoch, now=now)
-        yield from (AdvanceRepair(epoch=epoch, id=key) for key in view.repairs_to_advance(now))
+        for key in view.running_repairs():
+            if view.can_advance(key, now):
+                yield AdvanceRepair(epoch=epoch, id=key)
         for run in view.open_executions():
             url = job_with_change(view.job_of(run), run.change).spec.url
             request = url.removeprefix(TARGET).replace("2027-03-", "")

@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from datetime import date, timedelta
 from functools import cache
 from itertools import pairwise
@@ -13,19 +12,17 @@ from typing import Final, Literal, NamedTuple, get_args
 
 import orjson
 
+from app.features.work.past_schedules import PastSchedules
 from engine.core.clock import DAY_US
-from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.document import document_timing
 from engine.model.jobs.job import Job
 from engine.model.runs.context import Trigger, fire_time_key
 from engine.model.runs.reason import Reason
 from engine.model.runs.work import open_work
 from engine.state.view import View
 from engine.timing.moments import parse_moment
-from engine.timing.schedule import Schedule
 
 CellState = Literal["failed", "missed", "open", "queued", "skipped", "repaired", "succeeded"]
 STATES: Final[tuple[CellState, ...]] = get_args(CellState)
@@ -64,6 +61,7 @@ class DayCounter:
     def __init__(self, view: View, history: Readable, jobs: Sequence[Job], days: Sequence[date]):
         self._view, self._history, self._days = view, history, len(days)
         self._jobs = {job.id: job for job in jobs}
+        self._schedules = PastSchedules(history, self._jobs)
         self._midnights = {
             zone: [parse_moment(str(day), zone, 0) for day in (*days, days[-1] + timedelta(1))]
             for zone in {job.spec.timezone for job in jobs}
@@ -118,23 +116,14 @@ class DayCounter:
         self, job: Job, first_us: Instant, last_us: Instant, replaced: list[Instant]
     ) -> Iterator[tuple[Instant, int]]:
         """Yield a time on each day of a long range, with the number of fire times that remain."""
-        schedule = self._schedule_at(job, first_us)
+        spec = self._schedules.spec_at(job, first_us)
+        is_current = spec.has_same_fire_times(job.spec)
+        schedule = self._view.fires(job) if is_current else self._view.fires_of(spec, job.id)
         for midnight_us, next_us in pairwise(self._midnights[job.spec.timezone]):
             start_us, end_us = max(midnight_us, first_us), min(next_us, last_us + 1)
             if start_us < end_us:
                 others = bisect_left(replaced, end_us) - bisect_left(replaced, start_us)
                 yield start_us, max(0, schedule.count(start_us - 1, end_us - 1) - others)
-
-    def _schedule_at(self, job: Job, at_us: Instant) -> Schedule:
-        if at_us <= job.updated_at:
-            with self._history.cursor() as db:
-                changes = db.execute(sql("job_timings"), {"jobs": [job.id]}).fetchall()
-            earlier = [document for _, changed_us, _, document in changes if changed_us < at_us]
-            with suppress(InvalidDocument):  # this release no longer supports that syntax
-                spec = document_timing(orjson.loads(earlier[-1])) if earlier else job.spec
-                if not spec.has_same_fire_times(job.spec):
-                    return self._view.fires_of(spec, job.id)
-        return self._view.fires(job)
 
     def _add(self, job: Job, at_us: Instant, state: CellState, amount: int) -> None:
         day = bisect_right(self._midnights[job.spec.timezone], at_us) - 1

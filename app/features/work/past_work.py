@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cached_property
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import Any
 
 import orjson
 from msgspec import structs
 
 from app.api.problems import invalid
+from app.features.work.past_schedules import JobChange, PastSchedules
 from engine.core import limits
 from engine.core.clock import DAY_US
-from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.queries.work import FOREVER_US, read_work
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.document import document_timing
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status
@@ -29,12 +26,6 @@ from engine.state.view import View
 from engine.timing.local_days import day_at
 from engine.timing.schedule import Span
 from engine.timing.zones import find_zone
-
-
-class _Change(NamedTuple):
-    at_us: Instant
-    is_enabled: bool
-    document: str
 
 
 class PastWork:
@@ -65,6 +56,7 @@ class PastWork:
         for job in jobs:
             self._add_period(job, spans.get(job.id, ()))
         whole = self._add_dependencies(jobs) | ({*self._jobs} if is_complete else set())
+        self.schedules = PastSchedules(history, self._jobs)
         self._records = defaultdict[JobId, dict[str, WorkRecord]](dict)
         # The runs of a job that only workflows start can be what its dependents need.
         with_steps = any(not self._jobs[job_id].spec.has_schedule for job_id in whole)
@@ -77,7 +69,9 @@ class PastWork:
                 self._records[work.job_id][work.key] = work
         for work in recorded:
             if work.is_range:
-                self._add_fire_times(work, self.spec_at(self._jobs[work.job_id], work.fire_us))
+                self._add_fire_times(
+                    work, self.schedules.spec_at(self._jobs[work.job_id], work.fire_us)
+                )
         for job in map(self._jobs.__getitem__, whole):
             for period, spec in self._unscheduled_periods(job):
                 self._add_fire_times(period, spec, most=None if is_complete else 1)
@@ -92,15 +86,6 @@ class PastWork:
         return [
             work for work in self.of(job) if work.cause.has_fire_time or not job.spec.has_schedule
         ]
-
-    def spec_at(self, job: Job, at_us: Instant) -> JobSpec:
-        """Return the schedule settings that a job had at a time."""
-        changes = self._changes[job.id] if at_us <= job.updated_at else []
-        index = bisect_left(changes, at_us, key=lambda change: change.at_us)
-        try:
-            return document_timing(orjson.loads(changes[index - 1].document)) if index else job.spec
-        except InvalidDocument:  # this release no longer supports that syntax
-            return job.spec
 
     def outputs(self, runs: Sequence[str]) -> dict[str, dict[str, str]]:
         """Return the outputs of some finished runs."""
@@ -168,7 +153,7 @@ class PastWork:
 
     def _unscheduled_periods(self, job: Job) -> Iterator[tuple[WorkRecord, JobSpec]]:
         """Yield the periods before a job was first enabled, and in which it was disabled."""
-        changes = [*self._changes[job.id], _Change(FOREVER_US, True, "")]
+        changes = [*self.schedules.changes[job.id], JobChange(FOREVER_US, True, "")]
         first_us = (
             next(change.at_us for change in changes if change.is_enabled)
             if changes[1:]
@@ -180,7 +165,7 @@ class PastWork:
                 period = unscheduled_work(
                     job.id, change.at_us + 1, following.at_us, "the job was disabled"
                 )
-                yield period, self.spec_at(job, period.fire_us)
+                yield period, self.schedules.spec_at(job, period.fire_us)
 
     def _add_fire_times(self, period: WorkRecord, spec: JobSpec, most: int | None = None) -> None:
         """Add those fire times of a range that have no record of their own.
@@ -231,13 +216,6 @@ class PastWork:
         if self._remaining < 0:
             reason = f"these jobs have more than {limits.REPAIR_HISTORY.amount} in this period"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
-
-    @cached_property
-    def _changes(self) -> dict[JobId, list[_Change]]:
-        changes = defaultdict[JobId, list[_Change]](list)
-        for job_id, *change in self._query("job_timings", jobs=[*self._jobs]):
-            changes[job_id].append(_Change(*change))
-        return changes
 
     def _query(self, name: str, **parameters: Any) -> list[Any]:
         with self._history.cursor() as db:

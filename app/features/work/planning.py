@@ -219,7 +219,11 @@ class RepairPlanner:
             context = first_context(
                 cause, job.id, "", work.fire_us, original_us=work.original_us, initiator=initiator
             )
-        spec = past.spec_at(job, work.fire_us) if work.run and not context.previous_us else job.spec
+        spec = (
+            past.schedules.spec_at(job, work.fire_us)
+            if work.run and not context.previous_us
+            else job.spec
+        )
         if not spec.has_same_fire_times(job.spec):
             previous_us = self._view.fires_of(spec, job.id).last_before(work.fire_us) or 0
             context = structs.replace(context, previous_us=previous_us, timezone=spec.timezone)

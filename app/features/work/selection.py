@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
@@ -19,7 +20,6 @@ from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.runs.backfill import merge_spans
-from engine.model.runs.backfill_document import DATE
 from engine.state.view import View
 from engine.timing.moments import parse_moment
 from engine.timing.schedule import Span
@@ -89,7 +89,7 @@ def requested_spans(
         start_us, end_us = read(cell.at), read(last) + 1
         if start_us >= end_us:
             raise invalid("selection", "ends before it begins", "swap at and through")
-        if DATE.fullmatch(last) and end_us <= now_us:
+        if re.fullmatch(r"\d{4}-\d\d-\d\d", last) and end_us <= now_us:
             end_us = read(str(date.fromisoformat(last) + timedelta(days=1)))
         spans[job.id].append((start_us, min(end_us, now_us + 1)))
     return {job_id: merge_spans(ranges) for job_id, ranges in spans.items()}

@@ -67,14 +67,18 @@ class RunView(BaseView):
                 items[item.work] = structs.replace(item, reason=reason)
             return replace(repair, items=items, queues={})
 
-    def repairs_to_advance(self, at: Instant) -> list[str]:
-        """Return the IDs of the repairs that have an item to start or end."""
+    def running_repairs(self) -> list[str]:
+        """Return the IDs of the repairs that have not ended."""
         if not (repairs := self._state.work.repairs):
             return []
         with self._lock:
-            return [
-                key for key, repair in repairs.items() if any(next_items(self._state, repair, at))
-            ]
+            return [key for key, repair in repairs.items() if repair.queues]
+
+    def can_advance(self, repair_id: str, at: Instant) -> bool:
+        """Return whether a repair has an item to start or end."""
+        with self._lock:
+            repair = self._state.work.repairs.get(repair_id)
+            return repair is not None and any(next_items(self._state, repair, at))
 
     def loss(self, job_id: JobId) -> Loss | None:
         """Return a summary of a job's failed and missed work since it last succeeded."""
