@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any, Final
 
 import typer
@@ -43,11 +42,3 @@ TIME: Final[dict[str, Any]] = {"parser": parse_time_argument, "metavar": "TIME"}
 
 For example: `typer.Option("--from", help="...", **TIME)`.
 """
-
-
-def parse_job_time(text: str) -> str:
-    """Convert a time to RFC 3339, except a date, which the node reads in the job's time zone."""
-    return text if re.fullmatch(r"\d{4}-\d\d-\d\d", text) else parse_time_argument(text)
-
-
-JOB_TIME: Final[dict[str, Any]] = {"parser": parse_job_time, "metavar": "TIME"}

@@ -118,7 +118,7 @@ def _left_by_success(
     will_delete = state.jobs[run.job_id].spec.after_last_run is AfterLastRun.DELETE
     is_last_chance = will_delete and run.job_id not in state.next_us
     is_repair = run.is_repeat and _needs_repair(work)
-    if is_last_chance or is_repair or run.full_context.deviation:
+    if is_last_chance or is_repair or run.full_context.leaves_losses:
         return [*filter(_needs_repair, losses)]
     since_us = run.started_us if run.part else run.scheduled_us
     return [lost for lost in losses if since_us < lost.last_us <= state.now]

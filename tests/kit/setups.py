@@ -157,6 +157,22 @@ class Setup:
     def run(self, job, status="success", **body):
         return self.wait_for_run(self.start(job, **body), status)
 
+    def fire(self, job):
+        """Enable a job until one more of its fire times has ended, and return that run."""
+        path = f"jobs/default/{job}"
+
+        def ended():
+            runs = self.call("GET", f"{path}/executions")["executions"]
+            return [run for run in runs if run["completed_at"] and run["trigger"] == "schedule"]
+
+        before = len(ended())
+        self.call("PATCH", path, {"enabled": True})
+        self.wait_for(lambda: len(ended()) > before)
+        return ended()[-before - 1]
+
+    def stop_firing(self, job):
+        self.call("PATCH", f"jobs/default/{job}", {"schedule": "0 0 29 2 *"})
+
     def shared(self, server):
         """Return the value of the context manager `server(folder)`, which is entered only once."""
         return self._servers.get(server)

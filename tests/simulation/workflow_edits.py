@@ -27,7 +27,7 @@ _VALUES = {
     "${{ inputs.path }}": "raw-{day}",
     "${{ variables.label }}": "label-{day}",
 }
-"""What a step may read, each with the text that the target must receive."""
+"""The values that a step may read, each with the text that the target must receive."""
 
 
 @dataclass(eq=False)

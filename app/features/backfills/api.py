@@ -29,7 +29,7 @@ from engine.core.errors import Problem
 from engine.core.ids import backfill_id
 from engine.guard.policy.runs import describe_hold
 from engine.history.queries.fire_times import was_backfilled
-from engine.history.queries.work import FOREVER_US, lost_runs
+from engine.history.queries.work import FOREVER_US, count_repaired, lost_runs
 from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.backfill_document import backfill_document, parse_backfill
@@ -62,7 +62,7 @@ async def start_backfill(
     """
     services = services_of(request)
     job = find_job(services, ref)
-    options = parse_backfill(await read_object(request), services.clock.now_us(), job.spec.timezone)
+    options = parse_backfill(await read_object(request), services.clock.now_us())
     actor = actor_of(request)
     existing = [
         backfill for backfill in services.view.backfills() if backfill.id == backfill_id(key)
@@ -145,7 +145,7 @@ async def list_missed(
         Query(description="Only missed fire times of this job, given by ID or namespace/name."),
     ] = "",
 ) -> Reply[Missed]:
-    """List the fire times that were missed and have not been repaired."""
+    """List the fire times that the cluster missed, and how many of them were repaired."""
     services = services_of(request)
     now = services.clock.now_us()
     since_us = instant(since, "since") if since else now - MISSED_DAYS * DAY_US
@@ -158,8 +158,10 @@ async def list_missed(
         (since_us, FOREVER_US),
         MISSED_MAX + 1,
         job_id=job_id,
+        before_repairs=True,
     )
     page = rows[:MISSED_MAX]
+    repaired = await run_in_threadpool(count_repaired, services.history, page)
     jobs = filter(None, (services.view.job(row.job_id) for row in page))
     heartbeats = {listed.id for listed in jobs if listed.spec.runs_elsewhere}
     return fetched(
@@ -174,6 +176,7 @@ async def list_missed(
                     "is_heartbeat": row.job_id in heartbeats,
                     "reason": row.error,
                     "fires": row.fires,
+                    "repaired": repaired[row.id],
                     "first": rfc3339(row.scheduled_us),
                     "last": rfc3339(row.last_us),
                     "recorded_at": rfc3339(row.completed_us),

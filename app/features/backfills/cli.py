@@ -10,7 +10,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
-from app.cli.times import JOB_TIME, TIME
+from app.cli.times import TIME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,7 +25,7 @@ WHICH: Final = (
     "Which fire times to run: undone (skipped, or failed without a later success), "
     "skipped, failed, or all (every fire time of the current schedule)."
 )
-MISSED: Final = ("namespace", "job_name", "fires", "first", "last", "reason")
+MISSED: Final = ("namespace", "job_name", "fires", "first", "last", "reason", "repaired")
 Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the backfill.")]
 
 
@@ -33,11 +33,9 @@ Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the bac
 def start(
     context: typer.Context,
     ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
-    since: Annotated[
-        str, typer.Option("--from", help="Start of the period to backfill.", **JOB_TIME)
-    ],
+    since: Annotated[str, typer.Option("--from", help="Start of the period to backfill.", **TIME)],
     until: Annotated[
-        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **JOB_TIME)
+        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **TIME)
     ] = "",
     which: Annotated[str, typer.Option(help=WHICH)] = "undone",
     parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
@@ -108,5 +106,5 @@ def missed(
     ] = "",
     job: Annotated[str, typer.Option(metavar=JOB, help="Only missed fire times of this job.")] = "",
 ) -> None:
-    """List the fire times that were missed and have not been repaired."""
+    """List the fire times that the cluster missed, and how many of them were repaired."""
     listing.show(listing.client.list_missed(since=since, job=job), "missed", MISSED, as_object=True)

@@ -13,10 +13,7 @@ from app.api.envelope import ApiModel, ResponseModel
 class BackfillRequest(ApiModel):
     """A request to run a job for past fire times, computed from its current schedule."""
 
-    from_: str = Field(
-        alias="from",
-        description="Start of the period (RFC 3339), or a date in the job's time zone.",
-    )
+    from_: str = Field(alias="from", description="Start of the period (RFC 3339).")
     until: str | None = Field(
         None, description="End of the period (RFC 3339, exclusive). Defaults to now."
     )
@@ -89,6 +86,8 @@ class MissedStretch(ResponseModel):
     """Whether the job runs elsewhere, and therefore cannot be backfilled."""
     reason: str
     fires: int
+    repaired: NotRequired[int]
+    """How many of these fire times have since succeeded or were marked as done."""
     first: str
     last: str
     recorded_at: str

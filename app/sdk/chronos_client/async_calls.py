@@ -3799,8 +3799,9 @@ class AsyncWorkflows(AsyncAsking):
         """Resume a finished workflow run as a new run of the workflow's current version.
 
         Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
-        were undone, are listed in `from`, would be given other values, or follow a step that is
-        repeated. Resuming the same run a second time requires `force`.
+        were undone, are listed in `from`, or follow a step that is repeated. Set `repeat_changed`
+        to also repeat those that would be given other values. Resuming the same run a second time
+        requires `force`.
         """
         result: types.WorkflowRun = await self._asks(
             "POST",
@@ -4308,7 +4309,7 @@ class AsyncCalls(AsyncAsking):
     async def list_missed(
         self, *, since: str | None = None, job: str | None = None
     ) -> types.Missed:
-        """List the fire times that were missed and have not been repaired.
+        """List the fire times that the cluster missed, and how many of them were repaired.
 
         Args:
             since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.

@@ -5604,6 +5604,8 @@ class MissedRange(TypedDict):
     """Whether the job runs elsewhere, and therefore cannot be backfilled."""
     reason: str
     fires: int
+    repaired: NotRequired[int]
+    """How many of these fire times have since succeeded or were marked as done."""
     first: str
     last: str
     recorded_at: str
@@ -8340,6 +8342,7 @@ Restart = TypedDict(
     "Restart",
     {
         "from": "NotRequired[list[str]]",
+        "repeat_changed": "NotRequired[bool]",
         "reuse": "NotRequired[list[str]]",
         "inputs": "NotRequired[dict[str, Any]]",
         "force": "NotRequired[bool]",
@@ -8369,7 +8372,7 @@ class Resume(TypedDict):
 
 
 class ResumePreview(TypedDict):
-    """What resuming a workflow run would do."""
+    """The preview of the resume of a workflow run."""
 
     steps: list[ResumeStep]
     """The steps in order, without compensations and steps that only connect edges."""
@@ -8378,7 +8381,7 @@ class ResumePreview(TypedDict):
 
 
 class ResumeStep(TypedDict):
-    """What a resume would do with a workflow step."""
+    """A workflow step in the preview of a resume."""
 
     step: str
     action: Literal["run", "continue", "reuse", "skip"]

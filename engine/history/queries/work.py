@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -101,9 +103,14 @@ def lost_runs(
     job_id: JobId | None = None,
     namespace: str | None = None,
     ids: Sequence[ExecutionId] | None = None,
+    before_repairs: bool = False,
 ) -> list[LostRun]:
-    """Return the dead letters, or the missed fire times, that ended in a period, newest first."""
+    """Return the dead letters, or the missed fire times, that ended in a period, newest first.
+
+    With `before_repairs`, only the schedule's own skips are read, whatever became of their work.
+    """
     parameters = {
+        "before_repairs": before_repairs,
         "outcome": outcome.value,
         "since": ended[0],
         "until": ended[1],
@@ -115,6 +122,20 @@ def lost_runs(
     with history.cursor() as db:
         rows = db.execute(sql("work_lost"), parameters).fetchall()
     return [LostRun(*row[: len(LostRun._fields)]) for row in rows]
+
+
+def count_repaired(history: Readable, skips: Sequence[LostRun]) -> dict[ExecutionId, int]:
+    """Return how many fire times of each skip have succeeded since."""
+    period = min((skip.scheduled_us for skip in skips), default=0), FOREVER_US
+    done = defaultdict[JobId, list[Instant]](list)
+    for work in read_work(history, {skip.job_id: period for skip in skips}):
+        if work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time:
+            done[work.job_id].append(work.fire_us)
+    return {
+        skip.id: bisect_right(done[skip.job_id], skip.last_us)
+        - bisect_left(done[skip.job_id], skip.scheduled_us)
+        for skip in skips
+    }
 
 
 def partly_repaired(history: Readable, workflow: JobId, fires: list[Instant]) -> list[Instant]:

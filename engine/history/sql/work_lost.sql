@@ -3,6 +3,7 @@ WITH chosen AS NOT MATERIALIZED (
     FROM executions
     WHERE completed_at >= make_timestamp($since) AND ($job_id IS NULL OR job_id = $job_id)
         AND (trigger IN ('replay', 'backfill', 'workflow', 'manual') OR {outcome} = $outcome)
+        AND (NOT $before_repairs OR (trigger = 'schedule' AND status = 'skipped'))
 )
 SELECT
     id, job_id, job_name, namespace, status, coalesce(nullif(error, ''), reason), coalesce(cause_line, ''), status_code,

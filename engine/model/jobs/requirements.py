@@ -1,4 +1,4 @@
-"""Which work a fire time depends on, and whether the outcomes of that work let it start.
+"""Finds the work that a fire time depends on, and decides whether its outcomes let it start.
 
 The scheduler applies these functions to the state, and the plan of a repair to the history.
 A timeline is a job's work in the order of its fire times.
@@ -70,7 +70,10 @@ def required_work(
 ) -> list[WorkRecord]:
     """Return the work in an upstream's timeline that a job needs for the fire time `at`."""
     if not upstream.spec.has_schedule:
-        return [_required_start(upstream, timeline, own, at)]
+        start = _required_start(upstream, timeline, own, at)
+        # Earlier releases accepted one old success, such as that of a job which sets something up.
+        if start.run or not (job.upgraded_from and job.spec.accepts_stand_ins):
+            return [start]
     latest = latest_work(upstream.id, timeline, at)
     if not (job.spec.dependencies and job.spec.dependencies.every_fire_time):
         return [latest]

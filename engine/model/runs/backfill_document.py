@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
@@ -15,10 +14,8 @@ from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.model.runs.backfill import Backfill
 from engine.model.validation.reader import Reader
-from engine.timing.moments import parse_moment
 
 PARALLEL_MAX: Final = 100
-DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
 
 
 class Which(StrEnum):
@@ -45,27 +42,19 @@ class BackfillRequest:
     note: str
 
 
-def parse_backfill(
-    document: Mapping[str, Any], now_us: Instant, zone: str = "UTC"
-) -> BackfillRequest:
+def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequest:
     """Parse and validate a user's backfill request.
 
     Args:
         document: `from`, and optionally `until`, `which`, `parallel` and `note`.
         now_us: the current time in microseconds UTC. A backfill covers only earlier times.
-        zone: the job's time zone, in which a date without a time is read.
 
     Raises:
         InvalidDocument: the request is invalid, with one problem for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
-    since, until = (
-        parse_moment(text, zone, now_us, key)
-        if DATE.fullmatch(text := str(reader.take(key)))
-        else reader.moment(key)
-        for key in ("from", "until")
-    )
+    since, until = reader.moment("from"), reader.moment("until")
     if since is None and not problems:
         reader.add_problem("from", "is missing", "text such as 2026-11-01T00:00:00Z")
     if until is not None and until > now_us:

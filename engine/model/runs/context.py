@@ -62,8 +62,9 @@ class RunContext(Value, frozen=True, kw_only=True):
         requested_by: the user or API key that asked for this repeat.
         is_partial: set if the first run had values that were not recorded.
         deviation: set for a manual run that does other work than the job's latest fire time.
-        stands_in_us: the lost fire time for which a user started this run. If its values show
-            that it does the same, `work` is that fire time's. Otherwise it is only a stand-in.
+        leaves_losses: its job does not recover if this manual run succeeds.
+        stands_in_us: the lost fire time for which a user started this run.
+        does_lost_work: its values show that it does the same, so `work` is that fire time's.
         checked_us: when a repair last made sure that no upstream work is newer than these values.
     """
 
@@ -84,13 +85,10 @@ class RunContext(Value, frozen=True, kw_only=True):
     requested_by: str = ""
     is_partial: bool = False
     deviation: Deviation | None = None
+    leaves_losses: bool = False
     stands_in_us: Instant = 0
+    does_lost_work: bool = False
     checked_us: Instant = 0
-
-    @property
-    def does_lost_work(self) -> bool:
-        """Whether a manual start does the work of the fire time `stands_in_us`."""
-        return bool(self.stands_in_us) and "@" in self.work
 
     @property
     def work_us(self) -> Instant:

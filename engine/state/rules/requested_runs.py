@@ -26,6 +26,7 @@ from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resu
 from engine.state.rules.runs import add_run, mark_as_done, new_run, replace_runs
 from engine.state.run_queue import competing_runs
 from engine.state.state import REQUESTS_MAX, State
+from engine.state.timelines import has_timeline
 
 
 @decides(TriggerJob)
@@ -109,10 +110,15 @@ def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunCont
     }
     if (last := state.last_runs.get(job.id)) and last.status is Status.CANCELLED:
         lost.setdefault(last.scheduled_us, 0)
+    # In a chain, other work makes up for nothing. A stored job keeps its release's behavior.
+    if command.deviation and has_timeline(state, job.id) and job.version > job.upgraded_version:
+        context = structs.replace(context, leaves_losses=True)
     fire_us = command.same_work_us
     if fire_us in lost and check_dependencies(state, job, fire_us) == DEPENDENCIES_MET:
         work = fire_time_key(job.id, fire_us)
-        return structs.replace(context, work=work, stands_in_us=fire_us, original_us=lost[fire_us])
+        return structs.replace(
+            context, work=work, stands_in_us=fire_us, does_lost_work=True, original_us=lost[fire_us]
+        )
     if command.latest_us in lost and command.deviation is not Deviation.INPUTS:
         return structs.replace(context, stands_in_us=command.latest_us)
     return context

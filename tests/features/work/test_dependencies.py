@@ -65,7 +65,8 @@ async def test_a_rerun_overtakes_a_run_that_waits_for_its_dependency(pipeline):
     (letter,) = (await pipeline.call("dead-letters"))["dead_letters"]
     await pipeline.call(f"executions/{letter['execution_id']}/replay", {})
     await pipeline.call(
-        "jobs/default/load/backfill", {"from": "2027-03-09", "until": "2027-03-10", "which": "all"}
+        "jobs/default/load/backfill",
+        {"from": "2027-03-09T00:00:00Z", "until": "2027-03-10T00:00:00Z", "which": "all"},
     )
     assert pipeline.done == ["extract/11", "load/11", "load/09"]
 

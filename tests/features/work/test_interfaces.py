@@ -54,7 +54,9 @@ async def apply_remedy(pipeline, remedy, job, day):
     elif remedy == "redrive":
         await post_unless_empty(pipeline, "redrives", {"job": f"default/{job}"})
     elif remedy == "backfill":
-        await post_unless_empty(pipeline, f"jobs/default/{job}/backfill", {"from": start})
+        await post_unless_empty(
+            pipeline, f"jobs/default/{job}/backfill", {"from": f"{start}T00:00:00Z"}
+        )
     elif remedy == "run now":
         await pipeline.call(f"jobs/default/{job}/trigger", {"inputs": {"day": "other"}})
     else:
@@ -93,10 +95,10 @@ async def compare_interfaces(pipeline, job, days):
     letters = await pipeline.call(f"dead-letters?job=default/{job}")
     assert days_of(letters["dead_letters"]) == having("failed")
     missed = await pipeline.call(f"missed?job=default/{job}")
-    assert missed["fires"] == len(having("missed"))
-    assert {*days_of(missed["missed"], "first"), *days_of(missed["missed"], "last")} <= {
-        *having("missed")
-    }
+    for row in missed["missed"]:
+        first, last = days_of([row], "first") + days_of([row], "last")
+        assert row["repaired"] == sum(first <= day <= last for day in having("succeeded"))
+    assert missed["fires"] >= len(having("missed"))
 
     repair = await pipeline.call("repairs?dry_run=true", {"jobs": [job]})
     assert days_of(repair["items"] + repair["left_out"]) == having("failed", "missed")
@@ -106,7 +108,7 @@ async def compare_interfaces(pipeline, job, days):
     }.items():
         path, body = (
             f"jobs/default/{job}/backfill?dry_run=true",
-            {"from": "2027-03-11", "which": which},
+            {"from": "2027-03-11T00:00:00Z", "which": which},
         )
         backfill = await post_unless_empty(pipeline, path, body) or {"dates": []}
         assert [int(date[8:]) for date in backfill["dates"]] == having(*outcomes)

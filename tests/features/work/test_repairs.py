@@ -38,7 +38,7 @@ async def test_one_repair_does_each_day_in_order_and_a_second_does_nothing(broke
     assert (repair["state"], broken.done) == ("succeeded", expected)
     assert broken.sql("SELECT outcome, count(*) FROM work GROUP BY ALL") == [("succeeded", 6)]
     assert [await broken.health(job) for job in ("extract", "load", "report")] == ["healthy"] * 3
-    assert not (await broken.call("missed"))["missed"]
+    assert {row["repaired"] for row in (await broken.call("missed"))["missed"]} == {1}
     assert not (await broken.call("dead-letters"))["dead_letters"]
 
     assert (await broken.repair("extract", downstream=True))["total"] == 0
@@ -120,7 +120,7 @@ async def test_marks_send_nothing_and_release_dependents(broken):
 async def test_a_pause_is_the_reason_why_a_repair_or_backfill_waits(broken):
     await broken.call("pauses", {"scope": "all", "for": "1h"})
     assert "pause" in (await broken.repair("extract"))["items"][0]["reason"]
-    backfill = await broken.call("jobs/default/extract/backfill", {"from": "2027-03-11"})
+    backfill = await broken.call("jobs/default/extract/backfill", {"from": "2027-03-11T00:00:00Z"})
     assert "paused" in backfill["reason"]
     broken.run_until("12 11:00")
     assert broken.done == ["extract/11", "extract/12"]
@@ -132,7 +132,7 @@ async def test_each_day_of_an_outage_is_repaired_separately(pipeline, schedule, 
     pipeline.down_until("13 09:00")
     await pipeline.repair("extract", since="2027-03-12", until="2027-03-13")
     assert pipeline.done == ["extract/12"] * (fires // 3)
-    assert (await pipeline.call("missed"))["fires"] == fires // 3 * 2
+    assert sum(row["repaired"] for row in (await pipeline.call("missed"))["missed"]) == fires // 3
     assert await pipeline.health("extract") == "missed"
     await pipeline.repair("extract")
     assert ({*pipeline.done}, await pipeline.health("extract")) == (
@@ -151,7 +151,7 @@ async def test_work_keeps_its_dates_after_the_schedule_has_moved(pipeline):
     pipeline.failing.clear()
     await pipeline.call("jobs/default/extract", {"schedule": "30 1 * * *"}, method="PATCH")
     refusal = await pipeline.call(
-        "jobs/default/extract/backfill", {"from": "2027-03-11"}, status=400
+        "jobs/default/extract/backfill", {"from": "2027-03-11T00:00:00Z"}, status=400
     )
     assert "3 fire times of an earlier schedule" in str(refusal)
     await pipeline.repair("extract", since="2027-03-11", which="incomplete")
@@ -189,8 +189,7 @@ async def test_running_everything_again_also_stops_at_a_failure(pipeline):
 
 async def test_dates_are_read_in_the_time_zone_of_the_job(pipeline):
     await pipeline.add("extract", "0 2 * * *", timezone="Asia/Tokyo")
-    period = {"from": "2027-03-01", "until": "2027-03-03", "which": "all"}
-    await pipeline.call("jobs/default/extract/backfill", period)
+    await pipeline.repair("extract", since="2027-03-01", until="2027-03-03", which="all")
     assert pipeline.done == ["extract/01", "extract/02"]
     await pipeline.repair("extract", since="2027-03-02", until="2027-03-04", which="incomplete")
     assert pipeline.done == ["extract/03"]
@@ -351,3 +350,9 @@ async def test_a_repair_ends_if_the_rerun_that_it_waits_for_is_cancelled(broken)
     broken.slow.clear()
     await broken.repair("extract", until="2027-03-12", downstream=True)
     assert broken.done == NIGHT
+
+
+async def test_the_list_of_missed_fire_times_counts_the_repaired_ones(broken):
+    await broken.repair("extract", since="2027-03-12", downstream=True)
+    missed = (await broken.call("missed?job=load"))["missed"]
+    assert [(row["first"][8:10], row["repaired"]) for row in missed] == [("12", 1), ("11", 0)]

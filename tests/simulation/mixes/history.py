@@ -89,7 +89,7 @@ class MemoryHistory:
     def _answer_about_work(self, query: str, parameters: dict[str, Any]) -> list[Any]:
         manual = self._select("run_contexts", "cause", "manual")
         deviating = {
-            row["execution_id"] for row in manual if "deviation" in json.loads(row["data"])
+            row["execution_id"] for row in manual if "leaves_losses" in json.loads(row["data"])
         }
         runs = [run | {"deviates": run["id"] in deviating} for run in self._select("executions")]
         rows = _WORK_QUERIES[query](runs, **parameters)

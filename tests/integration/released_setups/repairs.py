@@ -1,0 +1,95 @@
+"""Scripts that make up for failed and missed runs, or report on them."""
+
+import json
+
+from tests.kit.setups import Setup
+
+
+class BackfillFromDate(Setup):
+    """A bare date is read in the shell's time zone."""
+
+    since = "0.1.3"
+    documents = """
+        {name: tokyo, schedule: 0 2 * * *, timezone: Asia/Tokyo, webhook: {url: TARGET}}
+    """
+
+    def use(self):
+        period = "--from", "2025-12-10", "--until", "2025-12-12", "--which", "all"
+        preview = self.chronosctl("backfill", "start", "tokyo", *period, "--dry-run", "-o", "json")
+        return json.loads(preview)["first"]
+
+
+class RunNowWithAnotherInput(Setup):
+    """A job recovers if a manual run succeeds, whatever its values."""
+
+    since = "0.1.3"
+    documents = """
+        name: mirrored
+        schedule: "@every 2s"
+        inputs: {mirror: broken}
+        retry_policy: {max_attempts: 1}
+        concurrency: queue
+        webhook: {url: "TARGET/${{ inputs.mirror }}"}
+    """
+
+    def respond(self, request):
+        return 404 if request.path == "/broken" else 200, {}, b"{}"
+
+    def store(self):
+        super().store()
+        self.fire("mirrored")
+        self.stop_firing("mirrored")
+
+    def use(self):
+        assert self.call("GET", "jobs/default/mirrored")["health"] == "failing"
+        self.run("mirrored", inputs={"mirror": "spare"})
+        assert self.call("GET", "jobs/default/mirrored")["health"] == "healthy"
+
+
+class DependencyOnSetUpJob(Setup):
+    """One success of a job without a schedule lets a stored dependent run from then on."""
+
+    since = "0.1.3"
+    differs_on = ("0.1.3",)
+    documents = """
+        {name: set-up, schedule: "@manually", enabled: true, webhook: {url: TARGET}}
+    """
+
+    def store(self):
+        super().store()
+        self.run("set-up")
+        self.create("""
+            name: after-set-up
+            schedule: "@every 2s"
+            concurrency: allow
+            dependencies: [set-up]
+            dispatch: {type: command, command: {run: "true"}}
+        """)
+
+    def use(self):
+        self.fire("after-set-up")
+        status = self.fire("after-set-up")["status"]
+        self.stop_firing("after-set-up")
+        return status
+
+
+class ReportOfMissedRuns(Setup):
+    """A missed fire time is still listed after a rerun."""
+
+    since = "0.1.3"
+    documents = """
+        {name: never, schedule: 0 0 29 2 *, webhook: {url: TARGET}}
+        ---
+        {name: after-never, schedule: "@every 2s", dependencies: [never], webhook: {url: TARGET}}
+    """.replace("        ", "")
+
+    def store(self):
+        super().store()
+        self.missed = self.fire("after-never")["id"]
+        self.stop_firing("after-never")
+
+    def use(self):
+        rerun = self.call("POST", f"executions/{self.missed}/replay", {})
+        self.wait_for_run(rerun["replay_execution_id"])
+        missed = self.call("GET", "missed?job=default/after-never")["missed"]
+        assert self.missed in [row["execution_id"] for row in missed]
