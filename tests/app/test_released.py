@@ -76,6 +76,19 @@ def test_the_released_interface_still_works(release, part):
     assert [change for change in unintended if not owners.was_deleted(change)] == []
 
 
+def test_no_new_column_makes_a_join_of_released_tables_ambiguous():
+    latest = max(release for release, part in RECORDINGS if part == "tables")
+    released = recorded(latest, "tables")
+    taken = {column for columns in released.values() for column in columns}
+    collisions = {
+        f"{table}.{column}"
+        for table, columns in released.items()
+        for column in current("tables")[table]
+        if column in taken and column not in columns
+    }
+    assert collisions <= {"runs.cause", "step_runs.cause"}  # the sandbox resolves these
+
+
 def test_no_existing_name_is_exempt_as_part_of_a_deleted_feature():
     """Otherwise, renaming a feature's folders would end the checks of its interface."""
     exempt = {name for names in owners.deleted_features().values() for name in names}

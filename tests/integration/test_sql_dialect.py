@@ -81,3 +81,22 @@ def test_a_statement_gives_the_result_of_plain_duckdb(sandbox, plain, statement,
         return
     result = sandbox.query(statement, 10_000, "arrow", sight=CALLERS[caller])
     assert pa.ipc.open_stream(result.data).read_all() == expected
+
+
+@pytest.mark.parametrize("caller", CALLERS)
+@pytest.mark.parametrize(
+    ("statement", "meaning"),
+    [
+        ("SELECT {} AS cause FROM runs", "runs.cause"),
+        ("SELECT {} FROM runs LEFT JOIN incidents USING (namespace)", "incidents.cause"),
+        ("SELECT status AS cause FROM runs WHERE {} = 'failed'", "status"),
+    ],
+)
+def test_cause_is_that_of_the_run_unless_it_has_another_meaning(
+    sandbox, plain, statement, meaning, caller
+):
+    statement += " ORDER BY ALL"
+    expected = plain.sql(statement.format(meaning)).to_arrow_table()
+    result = sandbox.query(statement.format("cause"), 10_000, "arrow", sight=CALLERS[caller])
+    assert expected.num_rows
+    assert pa.ipc.open_stream(result.data).read_all() == expected

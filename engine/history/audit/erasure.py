@@ -21,7 +21,6 @@ from engine.history.export.files import mark_for_rewrite
 from engine.history.readable import Readable
 from engine.history.storage.schema import (
     AUDIT,
-    EXECUTIONS,
     INCIDENTS,
     RESOURCE_VERSIONS,
     STORED,
@@ -38,7 +37,7 @@ RECORDS_MAX: Final = 10_000
 COPY_CHARS_MAX: Final = 1 << 20
 """Maximum total size of the redacted copies in one erasure, in characters."""
 PAGE: Final = 2_000
-_FAILURE_CAUSES: Final = (EXECUTIONS, "cause"), (INCIDENTS, "cause")
+_INCIDENT_CAUSE: Final = (INCIDENTS, "cause")
 """In other tables, a column of this name is an identifier."""
 _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
@@ -241,7 +240,7 @@ def erase_rows(
     """
     days: set[str] = set()
     for column in table.columns:
-        is_free_text = column.name not in IDENTIFIERS or (table, column.name) in _FAILURE_CAUSES
+        is_free_text = column.name not in IDENTIFIERS or (table, column.name) == _INCIDENT_CAUSE
         if column.type in ("VARCHAR", "JSON") and is_free_text:
             days |= _erase_column(db, source, column, eraser, index)
     return days
@@ -291,7 +290,7 @@ def _erase_column(
 
 
 def _erased(text: str, column: Column, eraser: Eraser) -> str:
-    field = "log" if column.name in ("cause", "outputs") else column.name
+    field = "log" if column.name in ("cause", "failure_cause", "outputs") else column.name
     if column.type != "JSON":
         return eraser.person if text == eraser.name else eraser.erase(text, field)
     try:

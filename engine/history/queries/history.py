@@ -50,8 +50,8 @@ _COLUMNS: Final = expand(
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
     "epoch_us(scheduled_time), epoch_us(scheduled_until), epoch_us(started_at), "
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
-    "replay_of, url, method, fires, cause, cause_line, cpu_ms, peak_memory_bytes, warnings, "
-    "{outcome}, {reason}"
+    "replay_of, url, method, fires, failure_cause, cause_line, cpu_ms, peak_memory_bytes, "
+    "warnings, {outcome}, {reason}"
 )
 _WORST_FIRST: Final = ("failing", "unknown", "late")
 _FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")

@@ -22,12 +22,21 @@ import pyarrow as pa
 
 from engine.history.export.snapshots import table_paths
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
+from engine.history.sandbox.parameters import bind_parameters
 from engine.history.sandbox.protocol import QueryRequest
 from engine.history.sandbox.query_files import ROOT, QueryFiles
 from engine.history.sandbox.validation import ValidatedQuery
 from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, JOBS, Table
-from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, VIEWS, VIEWS_WITH_STEPS
+from engine.history.storage.views import (
+    COMPUTED,
+    EXPORTED,
+    PUBLISHED,
+    RUNS,
+    STEP_RUNS,
+    VIEWS,
+    VIEWS_WITH_STEPS,
+)
 from engine.model.parameter import quote_literal
 
 STREAM_BATCH_ROWS: Final = 8192
@@ -109,6 +118,8 @@ class PublishedTables:
                     as_json = f"SELECT to_json(coalesce(list(row), [])) FROM ({rows}) AS row"  # noqa: S608  # trusted SQL
                     ((text,),) = self.trusted.execute(as_json, [text]).fetchall()
                 cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
+            if query.has_unqualified_cause:
+                _prefer_other_cause(cursor, query, request)
             yield database
 
     def _select(self, name: str, paths: Sequence[Path], locate: Callable[[Path], str]) -> str:
@@ -160,6 +171,28 @@ def tables_read(names: Collection[str], request: QueryRequest) -> set[str]:
 def _exported(names: Collection[str]) -> set[str]:
     sources = {source.name for name in VIEWS.keys() & names for source in VIEWS[name].sources}
     return (sources | set(names)) & EXPORTED.keys()
+
+
+def _prefer_other_cause(
+    cursor: duckdb.DuckDBPyConnection, query: ValidatedQuery, request: QueryRequest
+) -> None:
+    """Remove `cause` from the views of runs if a query is valid without that column.
+
+    Release 0.1.3 lacked it, so its queries use the name for an alias or another table's column.
+    """
+    views = VIEWS_WITH_STEPS if request.has_steps else VIEWS
+
+    def publish(columns: str) -> None:
+        for name in query.tables & {RUNS.name, STEP_RUNS.name}:
+            rows = f"SELECT {columns} FROM ({views[name].definition})"  # noqa: S608  # trusted SQL
+            cursor.execute(f"CREATE OR REPLACE VIEW {name} AS {rows}")
+
+    publish("* EXCLUDE (cause)")
+    values = bind_parameters(query.parameters, request.parameters)
+    try:
+        cursor.execute(f"EXPLAIN\n{query.sql}", values)
+    except duckdb.Error:  # any other error is reported when the query runs
+        publish("*")
 
 
 def _json_rows(table: Table) -> str:

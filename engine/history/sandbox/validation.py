@@ -56,6 +56,7 @@ class ValidatedQuery(NamedTuple):
         lists_tables: whether it may read the catalog, which must then have all tables.
         parameters: the names of its parameters, in lower case.
         has_plan: whether DuckDB can plan it without running any part of it.
+        has_unqualified_cause: whether it refers to a column `cause` without naming a table.
     """
 
     sql: str
@@ -63,6 +64,7 @@ class ValidatedQuery(NamedTuple):
     lists_tables: bool
     parameters: frozenset[str]
     has_plan: bool
+    has_unqualified_cause: bool
 
 
 def sql_error(reason: str, hint: str = _QUERY_HINT) -> InvalidDocument:
@@ -112,6 +114,7 @@ def validate_sql(
         any(map(_CATALOG.fullmatch, words)),
         frozenset(name.lower() for name in parameters),
         has_plan=kind == "SELECT",
+        has_unqualified_cause='"column_names":["cause"]' in tree,
     )
 
 

@@ -4,11 +4,11 @@ SELECT
     * REPLACE (
         coalesce(fires, 1) AS fires,
         -- Rows that were copied from a node of an earlier release have no cause.
-        if(status IN ('failed', 'unknown'), coalesce(cause, nullif(error, ''), reason), NULL) AS cause,
         if(status IN ('failed', 'unknown'), coalesce(cause_line, nullif(error, ''), reason), NULL) AS cause_line,
         if(status = 'skipped', NULL, duration_ms) AS duration_ms,
         if(status = 'skipped' OR trigger <> 'schedule', NULL, lateness_ms) AS lateness_ms
     ),
+    if(status IN ('failed', 'unknown'), coalesce(failure_cause, nullif(error, ''), reason), NULL) AS cause,
     executions.lateness_ms AS delay_ms,
     namespace || '/' || job_name AS job,
     {outcome} AS outcome,

@@ -7,7 +7,7 @@ SELECT
     NULL::INTEGER AS job_version, NULL::VARCHAR AS job_name, NULL::VARCHAR AS namespace,
     NULL::VARCHAR AS reason, NULL::VARCHAR AS error, NULL::VARCHAR AS url, NULL::JSON AS tags,
     NULL::TIMESTAMP AS completed_at, NULL::INTEGER AS fires,
-    NULL::INTEGER AS status_code, NULL::VARCHAR AS cause, NULL::VARCHAR AS cause_line,
+    NULL::INTEGER AS status_code, NULL::VARCHAR AS failure_cause, NULL::VARCHAR AS cause_line,
     NULL::DOUBLE AS cpu_ms, NULL::BIGINT AS peak_memory_bytes, NULL::JSON AS warnings,
     NULL::VARCHAR AS run_outcome, NULL::VARCHAR AS reason_code
 WHERE false

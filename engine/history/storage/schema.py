@@ -121,11 +121,7 @@ EXECUTIONS: Final = Table(
         Column("method", "VARCHAR", "HTTP method, or the verb of another protocol, such as RUN"),
         Column("tags", "JSON", "Tags of the job, as an object of strings"),
         Column("fires", "INTEGER", "Number of fire times; more than 1 only for a skipped range"),
-        Column(
-            "cause",
-            "VARCHAR",
-            "Why the run failed, with what varies masked; null unless it failed or is unknown",
-        ),
+        Column("failure_cause", "VARCHAR", "Why the run failed, as in runs.cause"),
         Column(
             "cause_line", "VARCHAR", "The original text of the cause, such as a line of the log"
         ),
@@ -137,12 +133,12 @@ EXECUTIONS: Final = Table(
         Column(
             "run_outcome",
             "VARCHAR",
-            "Outcome of the run; null up to release 0.1.3, so prefer runs.outcome",
+            "Outcome of the run; null in older rows, so prefer runs.outcome",
         ),
         Column(
             "reason_code",
             "VARCHAR",
-            "Why it was skipped or cancelled, as a code; null up to release 0.1.3",
+            "Why it was skipped or cancelled, as a code; null in older rows",
         ),
         Column(
             "work_key", "VARCHAR", "Work of a repeat or step, or the lost work before a manual run"

@@ -27,7 +27,7 @@ _CAUSES: Final = Table(
 
 
 def add_causes(db: duckdb.DuckDBPyConnection) -> None:
-    """Fill in `cause` and `cause_line` from each failed run's error and response."""
+    """Fill in `failure_cause` and `cause_line` from each failed run's error and response."""
     db.execute(_FAILURES)
     causes = [
         (key, *cause_in_response(*(text or "" for text in texts)))
@@ -36,7 +36,7 @@ def add_causes(db: duckdb.DuckDBPyConnection) -> None:
     if causes:
         db.register(_CAUSES.name, arrow_table(_CAUSES, causes))
         db.execute(
-            "UPDATE executions SET cause = masked, cause_line = line FROM found "  # noqa: S608  # constants
+            "UPDATE executions SET failure_cause = masked, cause_line = line FROM found "  # noqa: S608  # constants
             f"WHERE {_HAS_CAUSE} AND key = {_KEY}"
         )
         db.unregister(_CAUSES.name)

@@ -95,7 +95,12 @@ RUNS: Final = Table(
         *_columns_of(EXECUTIONS, "attempts", "status_code", "reason", "error", "node_id"),
         *_columns_of(EXECUTIONS, "url", "method", "tags"),
         DAY,
-        *_columns_of(EXECUTIONS, "cause", "cause_line", "cpu_ms", "peak_memory_bytes", "warnings"),
+        Column(
+            "cause",
+            "VARCHAR",
+            "Why the run failed, with what varies masked; null unless it failed or is unknown",
+        ),
+        *_columns_of(EXECUTIONS, "cause_line", "cpu_ms", "peak_memory_bytes", "warnings"),
     ),
 )
 STEP_RUNS: Final = Table(

@@ -38,7 +38,7 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "reason": "",
         "fires": 1,
         "node_id": "n1",
-        "cause": columns.get("error", ""),
+        "failure_cause": columns.get("error", ""),
         "cause_line": columns.get("error", ""),
         "run_outcome": None,
         "reason_code": None,

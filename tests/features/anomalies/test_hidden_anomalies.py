@@ -29,7 +29,7 @@ def scan(folder, rows, nights):
 def nightly(job, unusual, **columns):
     return [
         run_row(job, MONDAY_US + night * DAY_US, 600_000.0)
-        | ({**columns, "cause": columns.get("error", "")} if night in unusual else {})
+        | ({**columns, "failure_cause": columns.get("error", "")} if night in unusual else {})
         for night in range(NIGHTS)
     ]
 

@@ -65,7 +65,7 @@ def add_row_to_every_table(db):
             elif column.type == "JSON" and column.name not in IDENTIFIERS:
                 values[column.name] = f"""'{{"data": {{"changed_by": "{NAME}"}}}}'"""
         if table is EXECUTIONS:
-            values["cause"] = values["cause_line"] = f"'no access for user:{NAME}'"
+            values["failure_cause"] = values["cause_line"] = f"'no access for user:{NAME}'"
         if table is not AUDIT:
             names = ", ".join(f'"{name}"' for name in values)
             db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")

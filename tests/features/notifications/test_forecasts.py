@@ -31,7 +31,7 @@ COPY (
         scheduled_time AS completed_at,
         60000.0 * minutes + day AS duration_ms, 5.0 AS lateness_ms, 'success' AS status,
         1 AS attempts, 1 AS job_version, 1 AS fires, '' AS reason, 'default' AS namespace,
-        job AS job_name, '' AS error, '' AS cause, '' AS cause_line,
+        job AS job_name, '' AS error, '' AS failure_cause, '' AS cause_line,
         'succeeded' AS run_outcome, '' AS reason_code
     FROM range(20) days(day), (VALUES ('load', 60), ('mail', 5)) jobs(job, minutes)
 ) TO '{path}'

@@ -1,15 +1,16 @@
 """SQL tables and functions, and resource kinds."""
 
 from engine.history.sandbox.validation import TABLE_FUNCTIONS
-from engine.history.storage.schema import DAY, JOBS, STEPS, STORED
+from engine.history.storage.views import PUBLISHED
 from engine.model.kinds import KINDS
 from tests.kit.compatibility import ACCEPTS
 
 
 def sql_tables():
-    columns = {table.name: (*table.columns, DAY) for table in STORED}
-    columns |= {table.name: table.columns for table in (JOBS, STEPS)}
-    return {name: {column.name: column.type for column in columns[name]} for name in columns}
+    return {
+        name: {column.name: column.type for column in table.columns}
+        for name, table in PUBLISHED.items()
+    }
 
 
 def sql_functions():

@@ -1,5 +1,5 @@
 -- What a run did. `database.py` fills in the causes of the failures that are already stored.
-ALTER TABLE executions ADD COLUMN cause VARCHAR;
+ALTER TABLE executions ADD COLUMN failure_cause VARCHAR;
 ALTER TABLE executions ADD COLUMN cause_line VARCHAR;
 ALTER TABLE executions ADD COLUMN cpu_ms DOUBLE;
 ALTER TABLE executions ADD COLUMN peak_memory_bytes BIGINT;
