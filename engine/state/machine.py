@@ -91,7 +91,8 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
 def _mark_stored_jobs(state: State) -> None:
     """Record which release ran the existing jobs, before the first entry of a later one."""
     release = EarlierRelease.V0_1_3 if state.rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
-    if not state.rules.stores_level_in_state:
+    # An unregistered peer lowers the level, but the audit checks that 0.1.2 introduced remain.
+    if not (state.rules.stores_level_in_state or state.audit_checks):
         release = EarlierRelease.V0_1_0
     for key, job in state.jobs.items():
         state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)

@@ -8,6 +8,7 @@ from engine.core.errors import Incompatible
 from engine.state.entry import Entry, decode, encode
 from engine.state.features import level_needed_by
 from engine.state.messages import Origin
+from engine.state.messages.audit import AuditCheck, ReportAuditCheck
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.time import SetTimeBack
@@ -100,6 +101,15 @@ def test_only_jobs_from_before_the_upgrade_keep_their_release(level, release):
     for machine.level in (5, 6):  # the level drops while a new member has not registered
         machine.do(Barrier())
     assert [job.upgraded_from for job in machine.state.jobs.values()] == [release, None]
+
+
+def test_an_unregistered_peer_does_not_make_jobs_older_than_they_are():
+    machine = Machine(4)
+    machine.add()
+    machine.do(ReportAuditCheck(check=AuditCheck(node="n1")))
+    for machine.level in (2, 6):
+        machine.do(Barrier())
+    assert [job.upgraded_from for job in machine.state.jobs.values()] == ["0.1.2"]
 
 
 LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
