@@ -29,7 +29,9 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     names = [name for name in approvers if set(approver_keys(name)).isdisjoint(deleted)]
     teams = filter(None, (view.resource(key_of("team", "", name)) for name in names))
     people = {member for team in teams for member in team.body.get("members", ())}
-    if approvers and actor not in people and actor not in names:
+    identity = view.identity(actor)  # release 0.1.0 knew a service client by its alias
+    own_names = {actor, identity.alias} if identity and identity.alias else {actor}
+    if approvers and own_names.isdisjoint(people.union(names)):
         message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
         if deleted:
             message += "; an approver was deleted, and counts again only if it is removed and added"

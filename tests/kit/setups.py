@@ -25,6 +25,7 @@ from typing import Any
 import yaml
 
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, wait_for
+from tests.kit.provider import Signer
 from tests.kit.releases import check_out
 
 RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3")
@@ -269,12 +270,22 @@ def run_everywhere(setups, folder):
         for release, source in (sources | {TODAY: ROOT}).items():
             chosen = [setup for setup in setups if release in (*releases_of(setup), TODAY)]
             if chosen:
-                node = _new_node(release, source, folder / f"on-{release}")
+                node = _new_node(release, source, folder / f"on-{release}", servers)
                 runs.append(pool.submit(_run_on, release, node, chosen, servers))
         return {key: outcome for run in runs for key, outcome in run.result().items()}
 
 
-def _new_node(release, source, folder):
+@contextmanager
+def identity_provider(_folder):
+    """The shared server whose tokens the nodes accept."""
+    signer = Signer()
+    try:
+        yield signer
+    finally:
+        signer.stop()
+
+
+def _new_node(release, source, folder, servers):
     settings = {
         "auth": {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]},
         "analytics": {"enabled": False},
@@ -282,6 +293,12 @@ def _new_node(release, source, folder):
     }
     if release != RELEASES[0]:
         settings["dispatcher"] = {"commands": {"modes": ["host"]}}
+        issuer = servers.get(identity_provider).url
+        settings["auth"]["oidc"] = {
+            "issuer": issuer,
+            "client_id": "chronos",
+            "audiences": ["chronos"],
+        }
     folder.mkdir()
     (folder / "chronos.yaml").write_text(json.dumps(settings))
     (node,) = Cluster(folder, 1).nodes
