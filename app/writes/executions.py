@@ -14,7 +14,7 @@ from app.writes.level import ClusterLevel
 from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError, add_warning
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, needs_upstream_outputs, values_not_stored
-from app.writes.run_previews import deviation_of, same_work_time
+from app.writes.run_previews import deviation_of
 from app.writes.step_approvals import check_approver, check_mark
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -368,15 +368,12 @@ class Executions:
         manual = self._context(job, command).with_inputs(command.inputs)
         latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0
         deviation = deviation_of(self._view, job, manual, latest_us) if latest_us else None
-        same_us = same_work_time(self._view, job, manual, latest_us)
-        if deviation and not same_us and (loss := self._view.loss(job.id)):
+        if deviation and (loss := self._view.loss(job.id)):
             warn(
-                f"its values differ from the {loss.outcome} run of {rfc3339(loss.fire_us)}; "
-                f"to make up for that, use chronosctl repair {job.namespace}/{job.name}"
+                f"the {loss.outcome} run of {rfc3339(loss.fire_us)} stays outstanding; "
+                f"to make up for it, use chronosctl repair {job.namespace}/{job.name}"
             )
-        return structs.replace(
-            command, deviation=deviation, latest_us=latest_us, same_work_us=same_us
-        )
+        return structs.replace(command, deviation=deviation, latest_us=latest_us)
 
     def _request(self, job: Job, command: TriggerJob) -> Change | None:
         """Evaluate a run's request as the leader will, so that wrong inputs are refused at once.

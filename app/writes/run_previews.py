@@ -41,37 +41,23 @@ def deviation_of(view: View, job: Job, manual: RunContext, fire_us: Instant) -> 
     has_values = manual.inputs or job.spec.has_expressions or job.spec.is_workflow
     if not has_values:
         return None
-    latest = structs.replace(
-        fire_time_context(view, job, fire_us), upstream=manual.upstream, work=manual.work
-    )
+    contexts = manual, fire_time_context(view, job, fire_us), structs.replace(manual, inputs={})
     given, scheduled, default = (
-        variables_of(view, job, "", _completed(view, job, context)).values
-        for context in (manual, latest, structs.replace(manual, inputs={}))
+        values_read(view, job, structs.replace(context, upstream=manual.upstream))
+        for context in contexts
     )
     for name in manual.inputs:
-        if given["inputs"][name] not in (
-            scheduled["inputs"].get(name),
-            default["inputs"].get(name),
-        ):
+        usual = scheduled["inputs"].get(name), default["inputs"].get(name)
+        if given["inputs"][name] not in usual:
             return Deviation.INPUTS
-    names = {path[0] for path in run_values_read(job.spec, in_defaults=False)}
-    has_same_times = all(given["run"].get(name) == scheduled["run"].get(name) for name in names)
-    return None if has_same_times and given["inputs"] == scheduled["inputs"] else Deviation.DATE
+    return None if given == scheduled else Deviation.DATE
 
 
-def same_work_time(view: View, job: Job, manual: RunContext, latest_us: Instant) -> Instant:
-    """Return the latest or lost fire time whose work a manual run does, or 0.
-
-    Its values must tell that fire time from its neighbors. Otherwise, the target may do so by the
-    scheduled time, which differs.
-    """
-    fires = view.fires(job)
-    for fire_us in filter(None, dict.fromkeys((latest_us, *view.lost_fire_times(job.id)))):
-        others = [*filter(None, (fires.last_before(fire_us), fires.next_after(fire_us)))]
-        is_same = others and deviation_of(view, job, manual, fire_us) is None
-        if is_same and all(deviation_of(view, job, manual, other) for other in others):
-            return fire_us
-    return 0
+def values_read(view: View, job: Job, context: RunContext) -> dict[str, dict[str, Any]]:
+    """Return a run's decrypted `inputs`, and the values of `run` that its job reads, but no IDs."""
+    values = variables_of(view, job, "", _completed(view, job, context)).values
+    names = {path[0] for path in run_values_read(job.spec, in_defaults=False)} - {"work_id"}
+    return {"inputs": values["inputs"], "run": {name: values["run"].get(name) for name in names}}
 
 
 def _completed(view: View, job: Job, context: RunContext) -> RunContext:

@@ -123,7 +123,7 @@ def with_upstream_outputs(state: State, job: Job, run: Execution) -> Execution:
     """Return a first run with the outputs that it reads. A repeat gets them from the history."""
     if not job.spec.reads_upstream or run.is_repeat or run.full_context.upstream:
         return run
-    upstream = upstream_outputs(state, job, run.full_context.work_us)
+    upstream = upstream_outputs(state, job, run.full_context.fire_us)
     return structs.replace(run, context=structs.replace(run.full_context, upstream=upstream))
 
 

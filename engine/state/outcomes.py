@@ -86,7 +86,7 @@ def _retain_outputs(state: State, event: ExecutionEnded, outputs: dict[str, str]
         outputs
         and event.status is _SUCCESS
         and last
-        and last.scheduled_us == run.full_context.work_us
+        and last.scheduled_us == run.full_context.fire_us
     ):
         state.last_runs[run.job_id] = structs.replace(last, outputs=outputs)
 
@@ -97,7 +97,7 @@ def _record_work(state: State, event: ExecutionEnded, *, is_injected: bool) -> N
     if event.decides_work:
         _store(state, event, work)
         health.after_run(state, run, work, is_injected=is_injected)
-    if run.does_earlier_work or run.part:
+    if run.is_repeat or run.part:
         record_repeated_parts(state, event)
     note_end(state, work)
 
@@ -139,9 +139,9 @@ def _result(state: State, event: ExecutionEnded) -> WorkRecord:
 
 def _store(state: State, event: ExecutionEnded, work: WorkRecord) -> None:
     run = event.execution
-    if run.does_earlier_work and event.settles_work and not run.repeats_success:
+    if run.is_repeat and event.settles_work and not run.repeats_success:
         _count_in_ranges(state, work)
-    if run.does_earlier_work or run.part:
+    if run.is_repeat or run.part:
         remember(state, work)
     elif work.key in state.work.records:
         state.work.records[work.key] = work

@@ -86,7 +86,7 @@ def note_run(state: State, run: Execution, *, claimed: bool, stands_in: bool = F
         fates.note_run(state, run, claimed=claimed)
         if stands_in:
             fates.note_manual_run(state, run)
-    elif run.does_earlier_work:
+    elif run.is_repeat:
         recheck_dependents(state, run.job_id)
     elif _counts(state.jobs[run.job_id], run.trigger):
         extend_timeline(state, [open_work(run)])

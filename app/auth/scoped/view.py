@@ -202,9 +202,6 @@ class VisibleView(View):
     def upstream_outputs(self, job: Job) -> dict[str, dict[str, str]]:
         return self._unscoped.upstream_outputs(job) if self._can_see_runs(job.id) else {}
 
-    def lost_fire_times(self, job_id: JobId) -> list[Instant]:
-        return self._unscoped.lost_fire_times(job_id) if self._can_see_runs(job_id) else []
-
     def loss(self, job_id: JobId) -> Loss | None:
         return self._unscoped.loss(job_id) if self._can_see_runs(job_id) else None
 

@@ -10,11 +10,9 @@ from msgspec import structs
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
 from engine.core.ids import JobId
-from engine.history.queries.run_contexts import contexts_of
-from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import previous_work, required_work
-from engine.model.runs.context import RunContext, Trigger
+from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
@@ -66,44 +64,6 @@ def find_candidates(
                 yield candidate
             if candidate.required:
                 own[latest_index(own, work.fire_us)] = _as_previous(candidate, will_run=is_selected)
-
-
-def redundant_starts(
-    history: Readable,
-    past: PastWork,
-    selected: Sequence[Candidate],
-    contexts: Mapping[str, RunContext],
-) -> set[str]:
-    """Return the failed manual starts whose inputs a later success or a selected fire time has."""
-    known = [(job, work, contexts[work.run]) for job, work, _ in selected if work.run in contexts]
-    starts = [
-        (job, work, context)
-        for job, work, context in known
-        if context.cause is Trigger.MANUAL and not work.cause.has_fire_time
-    ]
-    jobs = {job.id: job for job, _, _ in starts}
-    others = [
-        work for job in jobs.values() for work in past.of(job) if work.outcome is Outcome.SUCCEEDED
-    ]
-    found = contexts_of(
-        history, [work.run for work in others if work.is_repeated or work.cause is Trigger.MANUAL]
-    )
-    done_us = {
-        (work.job_id, repr(found[work.run].inputs)): work.decided_us
-        for work in others
-        if work.run in found
-    }
-    planned = {
-        (job.id, repr(context.inputs))
-        for job, work, context in known
-        if work.cause.has_fire_time and context.inputs
-    }
-    return {
-        work.key
-        for job, work, context in starts
-        if (values := (job.id, repr(context.inputs))) in planned
-        or done_us.get(values, 0) >= work.decided_us
-    }
 
 
 def _as_previous(candidate: Candidate, *, will_run: bool) -> WorkRecord:

@@ -11,7 +11,8 @@ from typing import Final, Literal, NamedTuple
 from msgspec import json, structs
 
 from app.api.problems import invalid
-from app.features.work.candidates import Candidate, find_candidates, redundant_starts
+from app.features.work.candidates import Candidate, find_candidates
+from app.features.work.manual_runs import done_by_hand, redundant_starts
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import in_dependency_order
@@ -86,6 +87,7 @@ class RepairPlanner:
         self._open_runs = view.open_executions()
         self._contexts: dict[str, RunContext] = {}
         self._redundant = set[str]()
+        self._done_by_hand: dict[str, WorkRecord] = {}
         self._plan = RepairPlan(view.applied_index)
 
     def plan(
@@ -115,6 +117,8 @@ class RepairPlanner:
         )
         if not (self._request.force or self._request.selection):
             self._redundant = redundant_starts(self._history, past, selected, self._contexts)
+        if not (self._request.force or self._request.which == "all"):
+            self._done_by_hand = done_by_hand(self._view, self._history, selected)
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
@@ -268,6 +272,9 @@ class RepairPlanner:
         for run in self._view.open_executions(job.id):
             if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
                 return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
+        if manual := self._done_by_hand.get(work.key):
+            reason = f"the manual run {manual.run} had its values; if it did this, mark it as done"
+            return LeftOut(work, "needs_force", reason)
         if work.key in self._redundant:
             return LeftOut(work, "needs_force", "another run has the inputs of this manual start")
         if job.spec.runs_elsewhere:

@@ -79,8 +79,7 @@ class StepChanges:
     def decisions_only(self, repeats_of: Callable[..., Repeats]) -> Repeats:
         """Return what is repeated if changed steps are reused, as releases up to 0.1.3 do.
 
-        New steps still run, decisions on a changed input are made again, and what follows is
-        repeated.
+        Decisions on a changed input are still made again, and what follows them is repeated.
         """
         earlier, now, nodes = self._values.earlier, self._values.now, self._graph.nodes
         affected = set[str]()
@@ -93,8 +92,7 @@ class StepChanges:
             }
             affected |= self._readers_of(affected, nodes)
         decisions = [name for name in affected if nodes[name].type in ("condition", "approval")]
-        added = nodes.keys() - earlier.graph.nodes.keys()
-        repeats = repeats_of(changed=[*decisions, *(added & self.reasons.keys())])
+        repeats = repeats_of(changed=decisions)
         return repeats._replace(steps=repeats.steps | computed_steps(self._graph, affected))
 
     def reuse_warnings(self, repeats: Repeats) -> list[str]:

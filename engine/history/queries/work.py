@@ -77,7 +77,7 @@ def read_work(
 
 def work_of(history: Readable, job_id: JobId, context: RunContext) -> WorkRecord | None:
     """Return the record of the work that a context names, or of the range that contains it."""
-    period = {job_id: (context.work_us, context.work_us + 1)}
+    period = {job_id: (context.fire_us, context.fire_us + 1)}
     found = read_work(history, period, whole=[job_id], with_steps=True)
     exact = [work for work in found if work.key == context.work]
     ranges = [work for work in found if work.is_range and context.cause.has_fire_time]

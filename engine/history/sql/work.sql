@@ -5,7 +5,7 @@ WITH ends AS NOT MATERIALIZED (
         raft_index, raft_pos, id, job_id, job_name, namespace, trigger, status, reason, error, cause_line, method,
         status_code, attempts, node_id, started_at, completed_at, scheduled_time, scheduled_until, fire_times,
         coalesce(fires, 1) AS fires, work_key, decides_work, {outcome} AS outcome, {reason} AS reason_code,
-        trigger IN ('replay', 'backfill') OR (trigger = 'manual' AND work_key IS NOT NULL AND decides_work) AS is_repeated
+        trigger IN ('replay', 'backfill') AS is_repeated
     FROM chosen WHERE NOT contains(job_id, '.') AND fires IS DISTINCT FROM 0
 ),
 repeats AS MATERIALIZED (
@@ -54,7 +54,7 @@ UNION ALL BY NAME
 SELECT
     *, id AS work, if(work_key IS NULL OR outcome = 'succeeded', 'request', 'stand_in') AS kind,
     scheduled_time AS due_at, scheduled_time AS fire_time
-FROM ends WHERE trigger IN ('manual', 'event') AND NOT is_repeated AND id NOT IN (SELECT work FROM repeats)
+FROM ends WHERE trigger IN ('manual', 'event') AND id NOT IN (SELECT work FROM repeats)
 UNION ALL BY NAME
 FROM repeated_fires
 UNION ALL BY NAME

@@ -95,14 +95,14 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
 def _work_columns(event: ExecutionEnded) -> Row:
     """Return a run's outcome and reason, its work, whether it decides that, and its move."""
     run, context = event.execution, event.execution.full_context
-    key = context.work if run.does_earlier_work or run.part else None
+    key = context.work if run.is_repeat or run.part else None
     is_stand_in = key is None and bool(context.stands_in_us)
     return (
         event.outcome,
         event.reason_code or "",
         fire_time_key(run.job_id, context.stands_in_us) if is_stand_in else key,
         event.decides_work and not is_stand_in,
-        to_json([(context.work_us, context.original_us)]) if context.original_us else None,
+        to_json([(context.fire_us, context.original_us)]) if context.original_us else None,
     )
 
 

@@ -64,7 +64,6 @@ class RunContext(Value, frozen=True, kw_only=True):
         deviation: set for a manual run that does other work than the job's latest fire time.
         leaves_losses: its job does not recover if this manual run succeeds.
         stands_in_us: the lost fire time for which a user started this run.
-        does_lost_work: its values show that it does the same, so `work` is that fire time's.
         checked_us: when a repair last made sure that no upstream work is newer than these values.
     """
 
@@ -87,13 +86,7 @@ class RunContext(Value, frozen=True, kw_only=True):
     deviation: Deviation | None = None
     leaves_losses: bool = False
     stands_in_us: Instant = 0
-    does_lost_work: bool = False
     checked_us: Instant = 0
-
-    @property
-    def work_us(self) -> Instant:
-        """The time that the work stands for."""
-        return self.stands_in_us if self.does_lost_work else self.fire_us
 
     def for_repeat(self, run: ExecutionId, requested_by: str) -> RunContext:
         """Return the context of a run that repeats `run`, which had this context."""

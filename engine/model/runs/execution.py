@@ -245,11 +245,6 @@ class Execution(Record, frozen=True, kw_only=True):
         return self.trigger in (Trigger.REPLAY, Trigger.BACKFILL)
 
     @property
-    def does_earlier_work(self) -> bool:
-        """Whether the run is a repeat, or a manual run with the values of a lost fire time."""
-        return self.is_repeat or (self.context is not UNSET and self.context.does_lost_work)
-
-    @property
     def was_lost(self) -> bool:
         """Whether an earlier attempt was lost, so that its work may be going on."""
         return self.attempt - 1 > self.failures

@@ -82,6 +82,8 @@ def job_expressions(spec: JobSpec, *, in_defaults: bool = True) -> list[str]:
     defaults = texts_in([declared.default for declared in spec.inputs if in_defaults])
     expressions = [found for _, text in defaults for found in expressions_in(text)]
     for field, text in _texts(spec):
+        if spec.is_workflow and field.startswith("inputs.") and not in_defaults:
+            continue
         if spec.is_workflow and field.endswith((".each", ".expression")):
             expressions.append(text)
         elif MARK in text:

@@ -92,14 +92,14 @@ def open_work(run: Execution) -> WorkRecord:
     return WorkRecord(
         key=context.work,
         job_id=run.job_id,
-        fire_us=context.work_us,
-        last_us=context.work_us,
+        fire_us=context.fire_us,
+        last_us=context.fire_us,
         original_us=context.original_us,
-        cause=Trigger.SCHEDULE if context.does_lost_work else context.cause,
+        cause=context.cause,
         outcome=Outcome.OPEN,
         status=Status.PENDING,
         run=run.id,
-        is_repeated=run.does_earlier_work,
+        is_repeated=run.is_repeat,
     )
 
 

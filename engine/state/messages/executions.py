@@ -52,7 +52,6 @@ class TriggerJob(Command, frozen=True, kw_only=True):
             resume is refused if any of its work has been repeated since. It needs `repeats`.
         version: the version to run if the job has a canary; 0 means the stable version.
         deviation: how a manual run differs from the job's latest fire time, `latest_us`.
-        same_work_us: the one recent fire time that has the same values as a manual run, if any.
         was_done: whether the proposer's history has a success of the repeated work.
         only_if_undone: refuses a repeat of work that is done or being done.
     """
@@ -75,7 +74,6 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     planned_at: tuple[Instant, int] | None = None
     deviation: Deviation | None = None
     latest_us: Instant = 0
-    same_work_us: Instant = 0
     was_done: bool = False
     only_if_undone: bool = False
 
@@ -395,7 +393,7 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     def decides_work(self) -> bool:
         """Whether this run's outcome becomes that of its work."""
         run = self.execution
-        is_first = not (run.does_earlier_work or run.repeats_success)
+        is_first = not (run.is_repeat or run.repeats_success)
         is_blocked = bool(run.repair) and self.reason_code is Reason.DEPENDENCY
         return is_first or is_blocked or self.decides(was_done=bool(run.repeats_success))
 

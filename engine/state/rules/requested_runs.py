@@ -6,11 +6,10 @@ from msgspec import UNSET, structs
 
 from engine.core import limits
 from engine.model.jobs.job import Concurrency, Job
-from engine.model.runs.context import Deviation, RunContext, fire_time_key, first_context
+from engine.model.runs.context import Deviation, RunContext, first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.released_reasons import released_reason
-from engine.state.dependencies import DEPENDENCIES_MET, check_dependencies
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     CancelExecution,
@@ -26,7 +25,6 @@ from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resu
 from engine.state.rules.runs import add_run, mark_as_done, new_run, replace_runs
 from engine.state.run_queue import competing_runs
 from engine.state.state import REQUESTS_MAX, State
-from engine.state.timelines import has_timeline
 
 
 @decides(TriggerJob)
@@ -102,26 +100,20 @@ def _reject_start(state: State, job: Job, run: Execution) -> Rejected | None:
 
 
 def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunContext) -> RunContext:
-    """Link a manual run to the unsuccessful fire time that it does, or for which it stands in."""
-    lost = {
-        work.last_us: work.original_us
-        for work in state.work.losses_of(job.id)
-        if work.cause.has_fire_time
-    }
+    """Record what a manual run means for its job's lost work, which it never decides."""
+    lost = {work.last_us for work in state.work.losses_of(job.id) if work.cause.has_fire_time}
     if (last := state.last_runs.get(job.id)) and last.status is Status.CANCELLED:
-        lost.setdefault(last.scheduled_us, 0)
-    # In a chain, other work makes up for nothing. A stored job keeps its release's behavior.
-    if command.deviation and has_timeline(state, job.id) and job.version > job.upgraded_version:
-        context = structs.replace(context, leaves_losses=True)
-    fire_us = command.same_work_us
-    if fire_us in lost and check_dependencies(state, job, fire_us) == DEPENDENCIES_MET:
-        work = fire_time_key(job.id, fire_us)
-        return structs.replace(
-            context, work=work, stands_in_us=fire_us, does_lost_work=True, original_us=lost[fire_us]
-        )
-    if command.latest_us in lost and command.deviation is not Deviation.INPUTS:
-        return structs.replace(context, stands_in_us=command.latest_us)
-    return context
+        lost.add(last.scheduled_us)
+    has_other_inputs = command.deviation is Deviation.INPUTS
+    breaks_chain = bool(command.deviation and job.spec.dependencies) or (
+        has_other_inputs and job.id in state.awaited.users
+    )
+    return structs.replace(
+        context,
+        stands_in_us=command.latest_us if command.latest_us in lost and not has_other_inputs else 0,
+        # A job that was not edited since an upgrade recovers as in its release.
+        leaves_losses=breaks_chain and job.version > job.upgraded_version,
+    )
 
 
 def _was_done(state: State, command: TriggerJob) -> bool:

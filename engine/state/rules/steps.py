@@ -58,7 +58,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
         flow.keeps_all_outputs = graph.is_dynamic
     if flow.steps:
         prepare_retry(flow, graph, state.rules)
-    elif execution.does_earlier_work and state.rules.records_repairs:
+    elif execution.is_repeat and state.rules.records_repairs:
         supersede_steps(state, execution)
     flow.abort, flow.is_draining, flow.injected = None, False, {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0

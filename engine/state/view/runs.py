@@ -87,15 +87,6 @@ class RunView(BaseView):
         with self._lock:
             return loss_of(self._state, job_id)
 
-    def lost_fire_times(self, job_id: JobId) -> list[Instant]:
-        """Return the latest of the fire times that a job has lost since it last succeeded."""
-        with self._lock:
-            return [
-                work.last_us
-                for work in self._state.work.losses_of(job_id)
-                if work.cause.has_fire_time
-            ]
-
     def streak(self, job_id: JobId) -> int:
         """Return a job's consecutive failures or, if there are none, its missed fire times."""
         last, loss = self.last_run(job_id), self.loss(job_id)

@@ -295,16 +295,23 @@ async def test_a_payment_is_only_repeated_by_force(pipeline):
         assert pipeline.done == ["pay/11"] * force
 
 
-async def test_a_manual_run_with_the_input_of_a_lost_day_does_that_work(broken):
-    broken.failing = {"extract/11"}
-    await broken.call("jobs/default/extract/trigger", {"inputs": {"day": "2027-03-11"}})
-    broken.failing.clear()
-    await broken.call(f"executions/{await run_of(broken, 'extract')}/replay", {})
-    await broken.call("jobs/default/extract/trigger", {})
-    assert not (await broken.call("dead-letters"))["dead_letters"]
-    await broken.call("jobs/default/load/trigger", {})
+async def test_days_that_were_run_by_hand_are_neither_repeated_nor_assumed_done(broken):
+    broken.run_until("13 09:00")
+    for day in ("11", "12"):
+        await broken.call("jobs/default/extract/trigger", {"inputs": {"day": f"2027-03-{day}"}})
+    left_out = (await broken.repair("extract"))["left_out"]
+    assert ([work["code"] for work in left_out], broken.done) == (["needs_force"] * 2, [])
+    assert {"extract/11", "extract/12"} <= {*await broken.outstanding()}
+    await broken.repair("extract", mark_done=True, note="run by hand")
     await broken.repair("extract", downstream=True, parallel=1)
-    assert broken.done == ["load/11", "report/11", "report/12"]
+    assert broken.done == ["load/11", "report/11", "load/12", "report/12"]
+
+
+async def test_a_failed_manual_run_leaves_the_scheduled_run_to_be_redriven(broken):
+    scheduled, broken.failing = await run_of(broken, "extract", 0), {"extract/12"}
+    await broken.call("jobs/default/extract/trigger", {})
+    letters = (await broken.call("dead-letters"))["dead_letters"]
+    assert scheduled in [letter["execution_id"] for letter in letters]
 
 
 async def test_a_payment_that_a_manual_run_may_have_made_needs_force(pipeline):

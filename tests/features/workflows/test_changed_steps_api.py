@@ -209,10 +209,10 @@ async def test_without_repeat_changed_an_edited_step_is_reused_with_a_warning(wo
     assert "step build is reused, but" in response.headers["X-Chronos-Warnings"]
 
 
-async def test_without_repeat_changed_a_step_still_follows_an_inserted_step(workflows, client):
+async def test_without_repeat_changed_an_inserted_step_repeats_no_other(workflows, client):
     await workflows.create(CHAIN, *EDGES)
     run = await workflows.start(broken=["check"])
     edges = ["extract -> dedupe", "dedupe -> build", "build -> check"]
     await edit(client, nodes={"dedupe": call("dedupe")}, edges=edges)
     await workflows.start(f"runs/{run['id']}/restart")
-    assert workflows.called == ["dedupe", "build", "check"]
+    assert workflows.called == ["dedupe", "check"]

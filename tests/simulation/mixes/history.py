@@ -88,10 +88,12 @@ class MemoryHistory:
 
     def _answer_about_work(self, query: str, parameters: dict[str, Any]) -> list[Any]:
         manual = self._select("run_contexts", "cause", "manual")
-        deviating = {
-            row["execution_id"] for row in manual if "leaves_losses" in json.loads(row["data"])
-        }
-        runs = [run | {"deviates": run["id"] in deviating} for run in self._select("executions")]
+        contexts = {row["execution_id"]: json.loads(row["data"]) for row in manual}
+        runs = [
+            run | {"deviates": "deviation" in context, "leaves_losses": "leaves_losses" in context}
+            for run in self._select("executions")
+            for context in [contexts.get(run["id"], {})]
+        ]
         rows = _WORK_QUERIES[query](runs, **parameters)
         if self._is_all_sql:
             real = run_query(self._current_rows(), query, parameters)

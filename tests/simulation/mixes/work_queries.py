@@ -78,7 +78,7 @@ def work_last_done(runs, *, jobs, since):
     chosen = [run for run in runs if run["job_id"] in jobs and run["scheduled_time"] > since]
     latest = defaultdict(int)
     for work in _work(chosen):
-        if work["run_outcome"] == "succeeded" and not work["deviates"]:
+        if work["run_outcome"] == "succeeded" and not work["leaves_losses"]:
             latest[work["job_id"]] = max(latest[work["job_id"]], work["due"])
     return [*latest.items()]
 
@@ -111,11 +111,6 @@ def _is_stand_in(run: Row) -> bool:
     return run["trigger"] == "manual" and bool(run["work_key"]) and not run["decides_work"]
 
 
-def _is_repeated(run: Row) -> bool:
-    is_manual = run["trigger"] == "manual" and bool(run["work_key"]) and run["decides_work"]
-    return is_manual or run["trigger"] in ("replay", "backfill")
-
-
 QUERIES = (stand_ins, last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
 
 
@@ -128,11 +123,7 @@ def _work(runs: list[Row]) -> list[Row]:
         own = [work for work in repeats if work["job_id"] == run["job_id"]]
         if run["trigger"] == "schedule":
             works += _unrepeated(run, [work for work in own if work["kind"] == "fire_time"])
-        elif (
-            run["trigger"] not in _REPEATS
-            and not _is_repeated(run)
-            and all(work["key"] != run["id"] for work in own)
-        ):
+        elif run["trigger"] not in _REPEATS and all(work["key"] != run["id"] for work in own):
             works.append(_piece(run, run["id"], "request", *_times(run)[0]))
     return works
 
@@ -140,7 +131,7 @@ def _work(runs: list[Row]) -> list[Row]:
 def _repeats(runs: list[Row]) -> list[Row]:
     latest, lost_at = {}, defaultdict(int)
     for run in runs:
-        if (run["trigger"] in _REPEATS or _is_repeated(run)) and run["decides_work"]:
+        if run["trigger"] in _REPEATS and run["decides_work"]:
             key, (due, original) = run["work_key"], _times(run)[0]
             kind = "step" if "/" in key else "fire_time" if "@" in key else "request"
             if kind == "fire_time" and not run["fire_times"]:
@@ -195,7 +186,7 @@ def _record(work: Row) -> Row:
         "run": work["id"],
         "reason": work["cause_line"] or work["reason"] or "",
         "reason_code": work["reason_code"] or None,
-        "is_repeated": _is_repeated(work),
+        "is_repeated": work["trigger"] in ("replay", "backfill"),
         "decided_us": work["completed_at"],
         "decided_index": work["raft_index"],
     }
