@@ -27,6 +27,7 @@ ALLOWED = {
     "superseded_work.sql": "a mark on a step has only a status",
     "take_back_skips.sql": "rewrites the rows of skips",
     "usual_steps.sql": "a row of `workflow_steps` has only a status",
+    "work_lost.sql": "the released list of missed fire times has only skips",
     "app/features/assistant/questions_api.py": "collects the words that a question can quote",
     "app/features/reports/named_queries.py": "returns the number of runs with each status",
     "engine/history/queries/history.py": "sorts and filters the stored rows",
