@@ -87,6 +87,8 @@ def save_job_alert_rule(
         }
         if job_rule and job_rule.get("remind_every"):
             rule["remind_every"] = job_rule["remind_every"]
+        if job_rule and job_rule.get("runbook"):
+            rule["runbook"] = job_rule["runbook"]
         console.attempt(partial(create_or_replace, console.client, "rules", rule))
 
 

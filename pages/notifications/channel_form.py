@@ -178,6 +178,7 @@ def channel_form(form: ResourceForm) -> None:
     form.show({**name, **channel_type.fields}, required=channel_type.required)
     if channel_type.hint:
         st.caption(channel_type.hint)
+    form.show({"subject": {"x-placeholder": "{title} on {host}"}, "reports_only": {}})
     form.show_remaining(without=["address", "where", *(["namespace"] if stored else [])])
     values = form.values()
     may_test = form.console.may("channel:update", values["namespace"])

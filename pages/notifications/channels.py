@@ -45,7 +45,8 @@ def render(console: Console) -> None:
 
 
 def _summary(channel: types.Channel) -> str:
-    return " · ".join(filter(None, (channel["where"], channel["description"])))
+    use = "reports only" if channel.get("reports_only") else ""
+    return " · ".join(filter(None, (channel["where"], use, channel["description"])))
 
 
 def _test_button(console: Console, channel: types.Channel) -> None:

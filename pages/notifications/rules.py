@@ -48,6 +48,7 @@ _FIELDS: Final[dict[str, dict[str, Any]]] = {
     "timezone": {"x-label": "Time zone"},
     "longer_than": {"x-label": "Maximum duration", "x-placeholder": "30m"},
     "remind_every": {"x-placeholder": "4h"},
+    "runbook": {"x-label": "Runbook link", "x-placeholder": "https://wiki.example.com/backups"},
 }
 
 

@@ -65,6 +65,15 @@ def set_channel(
     description: Annotated[
         str, typer.Option(help="Description of the channel, such as who reads it.")
     ] = "",
+    subject: Annotated[
+        str | None, typer.Option(help="Subject of alerts, such as '{title} on {host}'.")
+    ] = None,
+    reports_only: Annotated[
+        bool | None,
+        typer.Option(
+            "--reports-only/--alerts", help="Send no alerts, unless a rule names the channel."
+        ),
+    ] = None,
 ) -> None:
     """Create a notification channel, or change its address.
 
@@ -81,9 +90,13 @@ def set_channel(
         "address": address,
         "description": description,
     }
+    if subject is not None:
+        document["subject"] = subject
+    if reports_only is not None:
+        document["reports_only"] = reports_only
     with connected(context) as client:
         try:
-            saved = client.channels.update(f"{namespace}/{name}", document)
+            saved = client.channels.patch(f"{namespace}/{name}", {**document})
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise

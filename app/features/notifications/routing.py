@@ -65,6 +65,18 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
     return outbox.incident
 
 
+def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Message) -> list[str]:
+    """Return the runbook links of the rules that report an incident to a message's channel."""
+    links = {
+        rule.spec.runbook
+        for rule in rules
+        if rule.spec.runbook and _reported_jobs(view, rule, incident, message.made_us) is not None
+        for names in (rule.spec.channels, rule.spec.escalate_to or rule.spec.channels)
+        if message.channel in _channels(view, rule, names, incident, message.made_us)
+    }
+    return sorted(links)
+
+
 class Router:
     """Predicts the channels to which alert rules would route an alert about a single job."""
 
@@ -242,6 +254,7 @@ def _channels_for(channels: Iterable[Resource], namespaces: Collection[str]) -> 
         channel.key
         for channel in channels
         if channel.namespace in {GLOBAL_CHANNEL_NAMESPACE, *namespaces}
+        and not channel.body.get("reports_only")
     ]
 
 

@@ -1642,6 +1642,12 @@ class Channel(TypedDict):
     """The part of the channel's address that is not secret. Read-only."""
     description: NotRequired[str]
     """A free-text description."""
+    subject: NotRequired[str]
+    """The subject of alerts, in which these are replaced: {title}, {job}, {namespace}, {host},
+    {target}, {date}, {cause}.
+    """
+    reports_only: NotRequired[bool]
+    """Send no alerts to the channel, unless an alert rule names it."""
 
 
 class ChannelRequest(TypedDict):
@@ -1658,6 +1664,12 @@ class ChannelRequest(TypedDict):
     """The part of the channel's address that is not secret. Read-only."""
     description: NotRequired[str]
     """A free-text description."""
+    subject: NotRequired[str]
+    """The subject of alerts, in which these are replaced: {title}, {job}, {namespace}, {host},
+    {target}, {date}, {cause}.
+    """
+    reports_only: NotRequired[bool]
+    """Send no alerts to the channel, unless an alert rule names it."""
 
 
 class ChannelRequestPatch(TypedDict):
@@ -1668,6 +1680,8 @@ class ChannelRequestPatch(TypedDict):
     address: NotRequired[str | None]
     where: NotRequired[str | None]
     description: NotRequired[str | None]
+    subject: NotRequired[str | None]
+    reports_only: NotRequired[bool | None]
 
 
 class ChargebackEntry(TypedDict):
@@ -8722,6 +8736,8 @@ class Rule(TypedDict):
     """The channels to notify when an incident is escalated."""
     remind_every: NotRequired[str]
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
+    runbook: NotRequired[str]
+    """The URL of instructions, to which the alerts link."""
     enabled: NotRequired[bool]
     """Whether the alert rule is applied."""
 
@@ -8807,6 +8823,8 @@ class RuleRequest(TypedDict):
     """The channels to notify when an incident is escalated."""
     remind_every: NotRequired[str]
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
+    runbook: NotRequired[str]
+    """The URL of instructions, to which the alerts link."""
     enabled: NotRequired[bool]
     """Whether the alert rule is applied."""
 
@@ -8849,6 +8867,7 @@ class RuleRequestPatch(TypedDict):
     escalate_after: NotRequired[str | None]
     escalate_to: NotRequired[list[str] | None]
     remind_every: NotRequired[str | None]
+    runbook: NotRequired[str | None]
     enabled: NotRequired[bool | None]
 
 

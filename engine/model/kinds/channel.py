@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from typing import Annotated, Any, Final
 from urllib.parse import unquote, urlsplit
 
-from pydantic import Field, SecretStr, model_validator
+from pydantic import Field, SecretStr, field_validator, model_validator
 
 from engine.core import limits
 from engine.core.errors import Problem
@@ -31,6 +31,9 @@ SCHEMES: Final = (
 SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
 """Schemes that look like a misspelled built-in one, but are not."""
 MAIL_TLS_MODES: Final = ("auto", "required", "unverified", "off")
+SUBJECT_FIELDS: Final = ("title", "job", "namespace", "host", "target", "date", "cause")
+SUBJECT_FIELD: Final = re.compile(rf"\{{({'|'.join(SUBJECT_FIELDS)})\}}")
+_FIELD_LIST: Final = ", ".join(f"{{{name}}}" for name in SUBJECT_FIELDS)
 _AUTO_TLS_ALIASES: Final = ("verify", "verified", "starttls", "true")
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
@@ -68,6 +71,23 @@ class ChannelSpec(Spec):
         ),
     ] = ""
     description: Description = ""
+    subject: Annotated[
+        str,
+        Field(
+            max_length=200,
+            description=f"The subject of alerts, in which these are replaced: {_FIELD_LIST}.",
+        ),
+    ] = ""
+    reports_only: Annotated[
+        bool, Field(description="Send no alerts to the channel, unless an alert rule names it.")
+    ] = False
+
+    @field_validator("subject")
+    @classmethod
+    def _has_known_fields(cls, text: str) -> str:
+        if unknown := re.search(r"\{\w*\}|[{}]", SUBJECT_FIELD.sub("", text)):
+            raise ValueError(f"{unknown[0]} is not a field; use {_FIELD_LIST}")
+        return text
 
     def new_problems(self) -> list[Problem]:
         """Return a problem if the scheme or the TLS mode of the address is mistyped."""

@@ -153,6 +153,10 @@ class RuleSpec(Spec):
             )
         ),
     ] = ""
+    runbook: Annotated[
+        str,
+        Field(max_length=500, description="The URL of instructions, to which the alerts link."),
+    ] = ""
     enabled: Annotated[bool, Field(description="Whether the alert rule is applied.")] = True
 
     @field_validator("done_by")
@@ -165,6 +169,16 @@ class RuleSpec(Spec):
     def _is_interval(cls, text: str) -> str:
         if text and parse_duration(text) < 1_000_000:
             raise ValueError("must be at least 1s; leave it out to send no reminders")
+        return text
+
+    @field_validator("runbook")
+    @classmethod
+    def _is_link(cls, text: str) -> str:
+        if text and not re.fullmatch(r"https?://[\w.:-]+([/?#][\w.~:/?#&+,;=%!()-]*)?", text):
+            raise ValueError(
+                "must be an https:// or http:// URL without a login; percent-encode spaces and "
+                "special characters"
+            )
         return text
 
     @field_validator("quiet")

@@ -34,6 +34,7 @@ LEVEL_4_FIELDS: Final = {
     "vault": ("session_token",),
 }
 """The fields that nodes below log format level 4 would ignore, by resource kind."""
+LEVEL_6_FIELDS: Final = {"channel": ("subject", "reports_only"), "rule": ("runbook",)}
 
 
 class Draft(Record, frozen=True, kw_only=True):
@@ -86,6 +87,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
+        for draft in self.save:
+            if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
+                return 6, f"the field {min(names)} of a {draft.kind}"
         alerts = {
             on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
         }

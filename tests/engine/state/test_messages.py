@@ -108,6 +108,9 @@ def described(machine, ended=None):
         (save("rule/n/r"), 3),
         (save("rule/n/r", {"on": ["experiment"]}), 4),
         (save("rule/n/r", {"remind_every": "1h"}), 4),
+        (save("rule/n/r", {"runbook": "https://wiki.test", "namespaces": ["n"]}), 6),
+        (save("channel/n/c", {"subject": "{job}"}), 6),
+        (save("channel/n/c", {"reports_only": True}), 6),
         (save("other/n/o", {"auth": "node", "on": ["experiment"]}), 3),
     ],
 )

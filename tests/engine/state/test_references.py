@@ -45,7 +45,7 @@ PLAIN_TEXT = {
     "backup": "place every daily_at keep",
     "baseline": "documents clusters",
     "bin": "answers.headers answers.body answers.delay answers.body_time keep_for rate",
-    "channel": "where",
+    "channel": "where subject",
     "cluster": "console labels proof",
     "connection": "url username role external_id token_url tenant scope audience ca certificate "
     "host_keys descriptors",
@@ -69,7 +69,7 @@ PLAIN_TEXT = {
     "retention": "keep rules.keep incidents keep_on_nodes",
     "role": "permissions denied not_own",
     "rota": "turn since",
-    "rule": "done_by longer_than quiet escalate_after remind_every",
+    "rule": "done_by longer_than quiet escalate_after remind_every runbook",
     "scaler": "target wait startup cooldown workload url",
     "schema": "event_types definition",
     "secret": "hosts",

@@ -52,6 +52,8 @@ async def test_an_alert_rule_is_validated_and_needs_existing_channels(
         {"escalate_after": "5m"},
         {"on": ["rain"]},
         {"remind_every": "0s"},
+        {"runbook": "wiki/backups"},
+        {"runbook": "https://ann:secret@wiki.test/"},
         {"on": ["forecast"]},
     ):
         response = await client.post("/api/v1/rules", json={"name": "w"} | wrong)

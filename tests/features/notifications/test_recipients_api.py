@@ -30,3 +30,13 @@ async def test_channels_that_the_caller_may_not_read_are_only_counted(tmp_path: 
         assert listed == {"recipients": [], "hidden": 1}
         blue = await issue_key(client, "bob", ["viewer"], "blue")
         assert (await client.get(RECIPIENTS, headers=blue)).status_code == 404
+
+
+async def test_a_channel_for_reports_is_alerted_only_by_a_rule_that_names_it(client):
+    job = {"name": "pay", "namespace": "red", "schedule": "@daily", "webhook": {"url": URL}}
+    await client.post("/api/v1/jobs", json=job)
+    channel = {"name": "boss", "address": URL, "reports_only": True}
+    await client.post("/api/v1/channels", json=channel)
+    assert not (await client.get(RECIPIENTS)).json()["data"]["recipients"]
+    await client.post("/api/v1/rules", json={"name": "boss", "channels": ["boss"]})
+    assert (await client.get(RECIPIENTS)).json()["data"]["recipients"]
