@@ -3,8 +3,8 @@
 open ──► acknowledged ──► resolved      by a user, or automatically on recovery
   └───────────────────────────▲
 
-Jobs in one namespace share an incident if they have a common cause, such as a target that is down.
-A workflow that fails because of a step shares that step's incident.
+The jobs of one namespace that fail with the same cause share an incident. So do the dependents that
+they block, and the workflows of which they are steps.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Final, Literal
 
-from msgspec import field
+from msgspec import UNSET, UnsetType, field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
+from engine.model.workflows.workflow import is_step, workflow_id
 
 LAST_TEST: Final = "last_test"
 """The key in a channel's `own` data that holds the result of its latest test message."""
@@ -83,6 +84,7 @@ class AffectedJob(Value, frozen=True, kw_only=True):
             job that has since been changed or deleted.
         losses: the job's `Loss.count` at the time; 0 if the state recorded no loss, as for a step.
         work: the key of the work whose repair makes up for the failure.
+        is_blocked: it missed a run because it depends on another job of the incident.
     """
 
     fire_us: Instant
@@ -97,6 +99,7 @@ class AffectedJob(Value, frozen=True, kw_only=True):
     tags: dict[str, str] = field(default_factory=dict)
     losses: int = 0
     work: str = ""
+    is_blocked: bool = False
 
 
 class Incident(Record, frozen=True, kw_only=True):
@@ -114,6 +117,9 @@ class Incident(Record, frozen=True, kw_only=True):
 
     If an incident is about one job, `job_name` is that job's `namespace/name` at the first message.
     Alertmanager identifies alerts by it, so it stays the same when the job is renamed or deleted.
+
+    `first_us` is the time of the earliest work that was lost, and is unset in an incident of an
+    earlier release. `previous_us` is when the same cause was last seen before this incident.
     """
 
     id: str
@@ -135,6 +141,9 @@ class Incident(Record, frozen=True, kw_only=True):
     namespace: str = ""
     affected: dict[JobId, AffectedJob] = field(default_factory=dict)
     job_name: str = ""
+    first_us: Instant | UnsetType = UNSET
+    previous_us: Instant | UnsetType = UNSET
+    snoozed_until_us: Instant | UnsetType = UNSET
 
     @property
     def is_open(self) -> bool:
@@ -147,6 +156,47 @@ class Incident(Record, frozen=True, kw_only=True):
         if self.resolved_us:
             return "resolved"
         return "acknowledged" if self.acknowledged_us else "open"
+
+    @property
+    def root_jobs(self) -> list[JobId]:
+        """The jobs that have the problem themselves, without their dependents and workflows."""
+        others = {key for job in self.affected.values() for key in job.workflows}
+        others.update(map(workflow_id, filter(is_step, self.jobs)))
+        return [key for key in self.jobs if key not in others and not self.is_blocked(key)]
+
+    def is_blocked(self, job_id: JobId) -> bool:
+        """Return whether a job is in the incident only as a dependent."""
+        return job_id in self.affected and self.affected[job_id].is_blocked
+
+    def kind_of(self, job_id: JobId) -> AlertKind:
+        """Return the kind of alert that an alert rule must have to report one of the jobs."""
+        return AlertKind.MISSED if self.is_blocked(job_id) else self.kind
+
+    def is_snoozed(self, at: Instant) -> bool:
+        """Return whether updates, reminders and escalations are held back at a time."""
+        return self.is_open and at < (self.snoozed_until_us or 0)
+
+    def find_message(self, channel: str, news: NotificationReason) -> Message | None:
+        """Return a channel's first message, escalation or resolution since the last opening."""
+        identity = self.message(channel, news, 0).id
+        return next((message for message in self.messages if message.id == identity), None)
+
+    def for_channel(self, channel: str) -> Incident:
+        """Return the incident as a channel knows it, which may receive only some of its jobs."""
+        known, first = self, self.find_message(channel, NotificationReason.OPENED)
+        if (
+            self.first_us
+            and self.affected
+            and first
+            and len(first.jobs) == 1
+            and first.jobs != self.jobs[:1]
+        ):
+            known = structs.replace(known, job_name=self.affected[first.jobs[0]].name)
+        if self.is_open and (end := self.find_message(channel, NotificationReason.RESOLVED)):
+            notified = [key for key, job in self.affected.items() if channel in job.notified]
+            jobs = tuple(filter(self.recovered_us, notified or self.jobs))
+            known = structs.replace(known, resolved_us=end.made_us, jobs=jobs, jobs_total=len(jobs))
+        return known
 
     def recovered_us(self, job_id: JobId) -> Instant:
         """Return when a job in the incident recovered; 0 if it has not, or is not tracked."""

@@ -325,7 +325,7 @@ def _first_recovery_resolves(stack: contextlib.ExitStack) -> None:
 
 
 def _no_incident_updates(stack: contextlib.ExitStack) -> None:
-    _swap(stack, routing._Outbox, "_is_update_due", lambda *_: False)
+    _swap(stack, routing.Outbox, "_is_update_due", lambda *_: False)
 
 
 def _snapshot_hides_failures(stack: contextlib.ExitStack) -> None:

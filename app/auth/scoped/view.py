@@ -414,7 +414,7 @@ class VisibleView(View):
         )
 
     def incidents(self) -> list[Incident]:
-        """Return the incidents for which the caller may see the runs of every affected job."""
+        """Return the incidents of the namespaces whose runs the caller may see."""
         return [
             incident for incident in self._unscoped.incidents() if self._can_see_incident(incident)
         ]
@@ -424,10 +424,7 @@ class VisibleView(View):
         return incident if incident is not None and self._can_see_incident(incident) else None
 
     def _can_see_incident(self, incident: Incident) -> bool:
-        if incident.namespace:  # the incident stays visible when one of its jobs is deleted
-            jobs = (job for job in incident.jobs if self._unscoped.job(job) is not None)
-            return incident.namespace in self._visibility.runs and all(
-                map(self._can_see_runs, jobs)
-            )
+        if incident.namespace:  # it stays there when one of its jobs is deleted or moved
+            return incident.namespace in self._visibility.runs
         is_whole = 0 < len(incident.jobs) == incident.jobs_total
         return is_whole and all(map(self._can_see_runs, incident.jobs))

@@ -61,10 +61,10 @@ class AlertmanagerResender:
             if may_be_alertmanager(channel) and self._view.is_active(channel)
         }
         current = defaultdict(list)
-        for incident in self._view.incidents():
-            latest = {message.channel: message for message in incident.messages}
+        for stored in self._view.incidents():
+            latest = {message.channel: message for message in stored.messages}
             for channel in channels & latest.keys():
-                message = latest[channel]
+                incident, message = stored.for_channel(channel), latest[channel]
                 if message.news is not NotificationReason.RESOLVED:
                     is_current = incident.is_open
                 else:

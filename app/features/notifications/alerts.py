@@ -18,40 +18,43 @@ COST_KEY_PREFIX: Final = "cost:"
 """Marks the key of an alert about a cost budget. It follows the alert rule's key."""
 PAUSE_TOPIC: Final = "paused"
 """Starts the key of an alert about a job that `pause_after_failures` has paused."""
+RECURRENCE_WINDOW_US: Final = 600_000_000
+"""A problem that returns within this time counts as the same problem."""
 FRESH_US: Final = 300_000_000
 """Maximum age of an event that raises an alert, if it is unknown whether it already has."""
 
 
 class AlertGroup(NamedTuple):
-    """The incident that an alert may share with other jobs of its namespace.
+    """The cause of an alert, whose incident it shares with other jobs of its namespace.
 
     Attributes:
-        key: the common cause.
-        target: the server that the jobs call, if that is the cause.
-        is_down: the target gave no usable response.
-        is_certain: the cause is known to be common, however few jobs it affects.
-        cause: the masked cause of the runs, if that is all that the jobs have in common.
+        title: that of an incident with several jobs, whose names replace `{jobs}`.
+        outage: the key of the outage of the job's target, if that gave no usable response.
+        is_general: the title also fits a single job.
+        is_presumed: the jobs have only a symptom in common, so it takes many to share an incident.
     """
 
     key: str
     title: str
-    target: str = ""
-    is_down: bool = False
-    is_certain: bool = False
-    cause: str = ""
+    outage: str = ""
+    is_general: bool = False
+    is_presumed: bool = False
 
 
 class Alert(NamedTuple):
     """One observation of a problem that may lead to a notification.
 
     Attributes:
-        key: identifies the cause. Alerts with the same key form one incident.
+        key: that of its incident. Before grouping, it consists of a topic and the job's ID.
         at: the fire time that the alert concerns.
         observed_at: when the problem was observed.
         namespace: the job's namespace, for failed and missed runs, or that of an alarm.
         runs_disabled: the job is disabled, and something other than its schedule starts it.
         workflows: the workflows that ran the job as a step, whose alert rules also apply to it.
         failed_step: for a workflow, the step whose failure ended the run.
+        blocked_by: the upstream jobs whose lost work made the job miss a run.
+        work_us: the time of the earliest work that was lost, if that is not `at`.
+        has_other_cause: its incident is not about its cause, so a change of cause is news.
         job: the job as it was then, for routing.
         losses: see `AffectedJob`.
         work: see `AffectedJob`.
@@ -75,6 +78,9 @@ class Alert(NamedTuple):
     losses: int = 0
     work: str = ""
     is_over: bool = False
+    blocked_by: tuple[JobId, ...] = ()
+    work_us: Instant = 0
+    has_other_cause: bool = False
 
 
 def job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any) -> Alert:
@@ -87,16 +93,10 @@ def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> It
     """Yield placeholder alerts so that incidents of a kind with `part` in their key stay open."""
     for incident in view.incidents():
         if incident.kind is kind and incident.is_open and part in incident.key:
-            job_id = incident.jobs[-1] if incident.jobs else ""
-            yield Alert(
-                incident.kind,
-                incident.key,
-                incident.last_us,
-                now,
-                incident.title,
-                incident.cause,
-                job_id,
-            )
+            alert = Alert(kind, incident.key, incident.last_us, now, incident.title, incident.cause)
+            for job_id in incident.jobs or ("",):
+                if not incident.recovered_us(job_id):
+                    yield alert._replace(job_id=job_id)
 
 
 def name_of(job: Job) -> str:

@@ -1,4 +1,4 @@
-"""Routes that list, acknowledge and resolve incidents, and test notification channels."""
+"""Routes that list, acknowledge, snooze and resolve incidents, and test notification channels."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ from app.features.notifications.unsaved_channel import UnsavedChannelSender
 from app.features.notifications.wiring import sender
 from app.features.notifications.writes import IncidentWrites
 from app.node.services import Services
-from engine.core.clock import rfc3339
+from engine.core.clock import DAY_US, rfc3339
+from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.model.credentials.redaction import HIDDEN
@@ -42,6 +43,7 @@ router = ApiRouter(
 )
 
 JOBS_SHOWN: Final = 100
+SNOOZE_MAX_US: Final = 30 * DAY_US
 log = structlog.get_logger(__name__)
 
 
@@ -80,7 +82,7 @@ async def list_incidents(
         and (only is None or only in incident.jobs)
         and (not namespace or _concerns(view, incident, namespace))
     ]
-    page = [_incident_response(view, incident) for incident in matching[:limit]]
+    page = [_incident_response(services, incident) for incident in matching[:limit]]
     return fetched(request, {"incidents": page, "total": len(matching)})
 
 
@@ -88,6 +90,28 @@ async def list_incidents(
 async def read_incident(request: Request, incident_id: str) -> Reply[IncidentShape]:
     """Show an incident and the notifications sent for it."""
     return fetched(request, _incident_by_id(request, incident_id))
+
+
+@router.post("/incidents/{incident_id}/snooze", responses=errors(400, 404, 409, 503))
+@needs("incident:update")
+async def snooze_incident(
+    request: Request,
+    incident_id: str,
+    key: Key,
+    duration: Annotated[
+        str, Query(description="How long, such as 2h, and at most 30d. 0s ends a snooze.")
+    ] = "2h",
+) -> Reply[IncidentShape]:
+    """Hold back an incident's updates, reminders and escalations for a while."""
+    try:
+        duration_us = parse_duration(duration)
+    except ValueError as error:
+        raise invalid("duration", str(error), "write a duration such as 2h") from None
+    if not 0 <= duration_us <= SNOOZE_MAX_US:
+        raise invalid("duration", "is not between 0s and 30d", "acknowledge the incident instead")
+    writes = services_of(request).gate.writer(IncidentWrites)
+    await writes.snooze(incident_id, duration_us, actor=actor_of(request), request_id=key)
+    return answer(_incident_by_id(request, incident_id))
 
 
 @router.post(
@@ -189,20 +213,26 @@ def _concerns(view: View, incident: Incident, namespace: str) -> bool:
 
 
 def _incident_by_id(request: Request, identity: str) -> IncidentShape:
-    view = services_of(request).view
-    if (incident := view.incident(identity)) is not None:
-        return _incident_response(view, incident)
+    services = services_of(request)
+    if (incident := services.view.incident(identity)) is not None:
+        return _incident_response(services, incident)
     raise not_found("incident", identity, "use an id listed by GET /api/v1/incidents")
 
 
-def _incident_response(view: View, incident: Incident) -> IncidentShape:
-    job_pairs = ((key, job_in(view, incident, key)) for key in incident.jobs[:JOBS_SHOWN])
-    jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
-    messages = [_message_document(message) for message in incident.messages]
-    recovered = [
-        name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
-    ]
-    return {**incident_document(incident, jobs), "recovered": recovered, "messages": messages}
+def _incident_response(services: Services, incident: Incident) -> IncidentShape:
+    jobs = {key: job_in(services.view, incident, key) for key in incident.jobs[:JOBS_SHOWN]}
+    names = {key: f"{job.namespace}/{job.name}" if job else key for key, job in jobs.items()}
+    snoozed_until_us = incident.is_snoozed(services.clock.now_us()) and incident.snoozed_until_us
+    return {
+        **incident_document(incident, [*names.values()]),
+        "namespace": incident.namespace,
+        "recovered": [name for key, name in names.items() if incident.recovered_us(key)],
+        "blocked": [name for key, name in names.items() if incident.is_blocked(key)],
+        "first_at": rfc3339(incident.first_us or incident.opened_us),
+        "previous_at": rfc3339(incident.previous_us or None),
+        "snoozed_until": rfc3339(snoozed_until_us or None),
+        "messages": [_message_document(message) for message in incident.messages],
+    }
 
 
 def _message_document(message: Message) -> SentMessage:

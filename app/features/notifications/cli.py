@@ -154,14 +154,18 @@ def show_incident(
     """Show an incident with its jobs, its notifications, and who responded."""
     with connected(context) as client:
         incident = client.incidents.read(identity)
-    jobs = ", ".join(incident["jobs"][:10])
-    recovered = ", ".join(incident.get("recovered", [])[:10])
+    details = {
+        "jobs": ", ".join(incident["jobs"][:10]),
+        "blocked": ", ".join(incident.get("blocked", [])[:10]),
+        "recovered": ", ".join(incident.get("recovered", [])[:10]),
+        "seen before": incident.get("previous_at"),
+        "snoozed until": incident.get("snoozed_until"),
+    }
     lines = [
         f"{incident['title']}: {incident['cause']}",
         f"{incident['state']}, since {incident['opened_at']}"
         + (f", by {incident['by']}" if incident["by"] else ""),
-        *([f"jobs: {jobs}"] if jobs else []),
-        *([f"recovered: {recovered}"] if recovered else []),
+        *(f"{label}: {value}" for label, value in details.items() if value),
         *rows(
             incident["messages"], ("channel", "event", "state", "delivered_at", "attempts", "error")
         ),
@@ -173,6 +177,21 @@ def show_incident(
 def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Acknowledge an incident, which stops it from being escalated to others."""
     _update_incident(context, identity, "acknowledge", note)
+
+
+@app.command()
+def snooze(
+    context: typer.Context,
+    identity: Id,
+    duration: Annotated[
+        str, typer.Option("--for", metavar="DURATION", help="How long. 0s ends a snooze.")
+    ] = "2h",
+) -> None:
+    """Hold back an incident's updates, reminders and escalations for a while."""
+    with connected(context) as client:
+        incident = client.incidents.snooze(identity, duration=duration)
+    until = incident["snoozed_until"]
+    write(f"{incident['title']}: {f'snoozed until {until}' if until else 'not snoozed'}")
 
 
 @app.command()

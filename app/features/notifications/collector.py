@@ -61,7 +61,7 @@ class _Entry(NamedTuple):
 
 
 class AlertCollector:
-    """A Raft log subscriber that remembers the latest alert of each key.
+    """A Raft log subscriber that remembers the latest alert of each key and cause.
 
     Attributes:
         index: the last log entry whose alerts were collected.
@@ -75,7 +75,7 @@ class AlertCollector:
         self._number = count(1)
         self.index = 0
         self.gaps: list[tuple[int, int]] = []
-        self._entries: dict[str, _Entry] = {}
+        self._entries: dict[tuple[str, str], _Entry] = {}
         self._success_rules: list[Rule] | None = None
         self._warning_rules: list[Rule] = []
         self._warned: dict[JobId, ExecutionId] = {}
@@ -217,16 +217,16 @@ class AlertCollector:
 
     def _remember(self, alert: Alert, index: int) -> None:
         with self._lock:
-            entries = self._entries
-            if alert.key in entries and entries[alert.key].log_index > index:
+            entries, key = self._entries, (alert.key, alert.group.key if alert.group else "")
+            if key in entries and entries[key].log_index > index:
                 return
-            entries.pop(alert.key, None)
-            entries[alert.key] = _Entry(next(self._number), index, alert)
+            entries.pop(key, None)
+            entries[key] = _Entry(next(self._number), index, alert)
             if len(entries) > ALERTS_MAX:
-                oldest = next(iter(entries.values()))
+                oldest_key, oldest = next(iter(entries.items()))
                 is_unreported = 0 < self._view.alerted_index < oldest.log_index
                 if not is_unreported or len(entries) > UNREPORTED_MAX:
-                    del entries[oldest.alert.key]
+                    del entries[oldest_key]
 
     def after(self, number: int, now: Instant, alerted_index: int = 0) -> tuple[int, list[Alert]]:
         """Return the next cursor, and the alerts collected after the cursor `number`.

@@ -18,6 +18,7 @@ from app.features.notifications.alerts import (
 from app.features.notifications.rules import Rule
 from app.features.notifications.run_alerts import (
     experiment_alert,
+    outage_group,
     run_alert,
     workflows_of,
 )
@@ -105,7 +106,11 @@ def _pause_alerts(view: View, now: Instant) -> Iterator[Alert]:
                 at=pause.from_us,
                 observed_at=now,
                 cause=f"{pause.note}: chronosctl job resume {pause.id}",
-                group=AlertGroup(PAUSE_TOPIC, "Several jobs were paused because they keep failing"),
+                group=AlertGroup(
+                    PAUSE_TOPIC,
+                    "Several jobs were paused because they keep failing",
+                    is_presumed=True,
+                ),
             )
 
 
@@ -126,8 +131,8 @@ def _circuit_alerts(view: View, now: Instant) -> Iterator[Alert]:
     }
     for execution in latest.values():
         job = view.job(execution.job_id)
-        if job is not None and job_server_name(job.spec):
-            alert = run_alert(job, execution, down[execution.awaits], now, is_down=True)
+        if job is not None and (target := job_server_name(job.spec)):
+            alert = run_alert(job, execution, down[execution.awaits], now, outage_group(target))
             yield alert._replace(workflows=workflows_of(view, job, execution))
 
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache, partial
 from typing import Final
 
 from app.features.notifications.alerts import (
     Alert,
+    AlertGroup,
     job_alert,
     open_alerts,
 )
@@ -22,6 +24,7 @@ from engine.model.jobs.job_references import job_started_by
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.work import WorkRecord
+from engine.model.workflows.workflow import graph_of, job_run_by
 from engine.state.view import View
 
 FREQUENT_US: Final = 3_600_000_000
@@ -44,11 +47,19 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
         if work.cause.has_fire_time:
             outcomes[work.job_id].append(work)
     successes = last_done(history, due, since)
+    topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
+    group = AlertGroup(f"{topic}:{until}", f"{{jobs}} were not done by {rule.spec.done_by}")
     for key, (job, fire_us) in due.items():
         if cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]):
-            topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
             yield job_alert(
-                AlertKind.NOT_DONE, topic, job, problem, at=fire_us, observed_at=now, cause=cause
+                AlertKind.NOT_DONE,
+                topic,
+                job,
+                problem,
+                at=fire_us,
+                observed_at=now,
+                cause=cause,
+                group=group,
             )
 
 
@@ -58,6 +69,7 @@ def _doubtful_jobs(
     """Yield the jobs that were due in (since, until] and may not be done, with the due time."""
     has_selectors = bool(rule.spec.jobs or rule.spec.tags)
     triggered = set(map(job_started_by, view.resources("trigger")))
+    resting_steps = cache(partial(_resting_steps, view, since, until))
     for job in view.jobs():
         if (
             not rule.applies_to(job, AlertKind.NOT_DONE)
@@ -78,9 +90,19 @@ def _doubtful_jobs(
                 if fire_us is not None and fire_us <= until:
                     yield job, fire_us
         elif has_selectors and success_us <= since:
-            is_expected = is_manual or f"{job.namespace}/{job.name}" in triggered
-            if is_expected:
+            name = f"{job.namespace}/{job.name}"
+            if name in triggered or (is_manual and name not in resting_steps()):
                 yield job, until
+
+
+def _resting_steps(view: View, since: Instant, until: Instant) -> set[str]:
+    """Return the jobs that workflows run, if none of those was scheduled in (since, until]."""
+    resting, expected = set[str](), set[str]()
+    for workflow in (job for job in view.jobs() if job.spec.is_workflow):
+        fire_us = view.fires(workflow).next_after(since) or 0
+        names = (job_run_by(workflow.spec, step) for step in graph_of(workflow).nodes)
+        (resting if workflow.enabled and fire_us > until else expected).update(names)
+    return resting - expected
 
 
 def _unfinished(view: View, job: Job, since: Instant, until: Instant) -> dict[Instant, str]:

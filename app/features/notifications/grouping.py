@@ -1,4 +1,4 @@
-"""Decides whether a job's alert gets its own incident or shares one with other jobs.
+"""Assigns each alert to the incident about its cause.
 
 An incident is never shared across namespaces. Each team can therefore see and acknowledge its
 incidents, and no message contains another team's job names or output.
@@ -6,31 +6,28 @@ incidents, and no message contains another team's job names or output.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from functools import cached_property
-from itertools import count, takewhile
-from typing import Final
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import chain, count
+from typing import Final, NamedTuple
 
-from app.features.notifications.alerts import PAUSE_TOPIC, Alert, AlertGroup, job_in
+from app.features.notifications.alerts import RECURRENCE_WINDOW_US, Alert, AlertGroup, job_in
+from app.features.notifications.rules import Rule
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
-from engine.dispatch.target_names import job_server_name
-from engine.model.incident import Incident
-from engine.model.runs.execution import Status
-from engine.model.runs.log_text import mask
+from engine.model.incident import AlertKind, Incident, NotificationReason
+from engine.model.jobs.job import Job
 from engine.state.view import View
 
 JOBS_MAX: Final = 1_000
 """Maximum number of jobs in one incident. Further jobs open another incident."""
 SEPARATE_MAX: Final = 5
-"""Up to this many jobs with a possible common cause get separate incidents."""
-RESPONSIVE_US: Final = 300_000_000
-"""A target is not reported as down if a job's latest run succeeded there within this time."""
-_FAILED: Final = "failed:"
-"""The prefix of the keys of incidents about failed runs."""
-_GRADUAL_TOPICS: Final = ("lost", PAUSE_TOPIC)
-"""Like failures at one target, these problems are grouped even if they occur one by one."""
+"""Up to this many jobs with only a symptom in common get separate incidents."""
+CAUSES_MAX: Final = 3
+"""Maximum number of incidents for a job whose cause keeps changing. Further causes are updates."""
+_LOSS_TOPICS: Final = ("failed:", "lost", "missed", "heartbeats")
+"""How the keys of incidents about failed and missed runs start."""
 
 
 def is_shared(incident: Incident) -> bool:
@@ -52,191 +49,214 @@ def job_name_of(view: View, incident: Incident) -> str:
     return f"{job.namespace}/{job.name}" if job else ""
 
 
-class Grouper:
-    """Assigns the alerts of one pass of the notification loop to incidents.
+class _Membership(NamedTuple):
+    """A job's latest alert in the incident `key`. `ended_us` is 0 until the job recovers."""
 
-    Args:
-        incidents: the latest incident of each key.
+    fire_us: Instant
+    key: str
+    is_blocked: bool = False
+    ended_us: Instant = 0
+
+
+@dataclass
+class _OpenIncident:
+    """An incident that is `stored`, or that the alerts of this pass open.
+
+    Attributes:
+        is_closed: it takes no further jobs.
+        answered_rules: once a user has acknowledged or snoozed it, the alert rules of its jobs.
     """
 
-    def __init__(self, view: View, incidents: Mapping[str, Incident], now: Instant):
-        self._view = view
-        self._incidents = incidents
-        self._now = now
+    namespace: str
+    stored: Incident | None = None
+    jobs: set[JobId] = field(default_factory=set)
+    is_closed: bool = False
+    answered_rules: set[str] | None = None
+
+
+class Grouper:
+    """Assigns the alerts of one pass of the notification loop to incidents."""
+
+    def __init__(
+        self, view: View, incidents: Sequence[Incident], rules: Sequence[Rule], now: Instant
+    ):
+        self._view, self._incidents, self._rules, self._now = view, incidents, rules, now
+        self._open: dict[str, _OpenIncident] = {}
+        self._memberships = defaultdict[JobId, dict[str, _Membership]](dict)
+        self._parts = defaultdict[str, list[str]](list)
+        """The keys of the stored open incidents of each cause."""
+        self._with_symptom = defaultdict[tuple[str, str], set[JobId]](set)
 
     def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
-        """Yield the alerts, each with the key and title of the incident that it belongs to."""
-        alerts = [alert for alert in alerts if not self._is_outdated(alert)]
-        assigned = list(self._assign_jobs([alert for alert in alerts if not alert.failed_step]))
-        yield from assigned
-        if workflows := [alert for alert in alerts if alert.failed_step]:
-            yield from self._assign_workflows(workflows, assigned)
+        """Yield the alerts that are news, each with the key of its incident."""
+        yield from (alert for alert in alerts if not alert.group)
+        if not (grouped := [alert for alert in alerts if alert.group]):
+            return
+        self._load({job for alert in grouped for job in (alert.job_id, *_sources(alert))})
+        news = [alert for alert in grouped if not self._is_outdated(alert)]
+        for alert in news:
+            self._with_symptom[_group(alert).key, alert.namespace].add(alert.job_id)
+        for alert in _sources_first(news):
+            assigned = alert._replace(blocked_by=())  # if grouping fails, the job is still reported
+            with contained("incident", alert.key):
+                assigned = self._with_source(alert) or self._by_cause(assigned)
+            key, job_id = assigned.key, alert.job_id
+            self._open.setdefault(key, _OpenIncident(alert.namespace)).jobs.add(job_id)
+            self._memberships[job_id][key] = _Membership(alert.at, key, bool(assigned.blocked_by))
+            yield assigned
+
+    def _load(self, job_ids: set[JobId]) -> None:
+        """Index the open incidents, and all that these jobs have been part of."""
+        for incident in self._incidents:
+            if incident.is_open:
+                self._open[incident.key] = self._described(incident)
+                self._parts[incident.key.partition("#")[0]].append(incident.key)
+                symptom, _, job_id = incident.key.rpartition(":")
+                self._with_symptom[symptom, incident.namespace].add(job_id)
+            for job_id in job_ids.intersection(incident.affected or incident.jobs):
+                job = incident.affected.get(job_id)
+                self._memberships[job_id][incident.key] = _Membership(
+                    job.fire_us if job else incident.last_us,
+                    incident.key,
+                    incident.is_blocked(job_id),
+                    incident.recovered_us(job_id) or incident.resolved_us,
+                )
+
+    def _described(self, incident: Incident) -> _OpenIncident:
+        """Describe an incident. It is closed once it is over for a channel, or its cause is."""
+        channels = {message.channel for message in incident.messages}
+        is_closed = any(incident.find_message(key, NotificationReason.RESOLVED) for key in channels)
+        is_closed |= all(
+            0 < incident.recovered_us(job_id) < self._now - RECURRENCE_WINDOW_US
+            for job_id in incident.jobs
+            if not incident.is_blocked(job_id)
+        )
+        described = _OpenIncident(incident.namespace, incident, {*incident.jobs}, is_closed)
+        if incident.acknowledged_us or incident.is_snoozed(self._now):
+            described.answered_rules = {
+                rule.key
+                for job_id in incident.jobs
+                for rule in self._rules_of(self._view.job(job_id), incident.kind_of(job_id))
+            }
+        return described
+
+    def _rules_of(self, job: Job | None, kind: AlertKind) -> Iterator[Rule]:
+        rules = (rule for rule in self._rules if kind in rule.spec.on)
+        return (rule for rule in rules if job and rule.applies_to(job, kind))
+
+    def _earlier(self, alert: Alert) -> list[_Membership]:
+        """Return the job's memberships for problems of an alert's topic, oldest first."""
+        topic = alert.key.removesuffix(f":{alert.job_id}")
+        starts = f"{topic}:", f"{topic}@", _group(alert).key
+        return sorted(
+            member
+            for member in self._memberships[alert.job_id].values()
+            if (topic == "lost" if member.is_blocked else member.key.startswith(starts))
+        )
 
     def _is_outdated(self, alert: Alert) -> bool:
-        """Return whether an alert is for a failure that an incident has already closed.
+        """Return whether the job has recovered since. A new leader reads such alerts again."""
+        return any(alert.observed_at <= member.ended_us for member in self._earlier(alert))
 
-        A new leader reads such failures again.
-        """
-        if alert.group and alert.group.is_certain:  # a run that waits for its target right now
+    def _is_separate(self, alert: Alert) -> bool:
+        return any(rule.spec.incident_per_job for rule in self._rules_of(alert.job, alert.kind))
+
+    def _accepts(self, key: str, alert: Alert) -> bool:
+        """Return whether a job can join an incident without being overlooked there."""
+        incident, member = self._open.get(key), self._memberships[alert.job_id].get(key)
+        if incident is None or (member and not member.ended_us):
+            return True
+        is_full = len(incident.jobs) >= JOBS_MAX and alert.job_id not in incident.jobs
+        if is_full or incident.is_closed or incident.namespace not in ("", alert.namespace):
             return False
-        return alert.key.startswith(_FAILED) and alert.observed_at <= self._ended_us.get(
-            alert.job_id, -1
-        )
+        rules = (rule.key for rule in self._rules_of(alert.job, alert.kind))
+        return incident.answered_rules is None or incident.answered_rules.issuperset(rules)
 
-    def _in_current_incident(self, alert: Alert) -> Alert:
-        """Assign an alert to the incident in which its job is already failing, if any.
-
-        A failure that is read from the history does not have its failed step.
-        """
-        own_incident = self._incidents.get(alert.key)
-        if not alert.key.startswith(_FAILED) or (own_incident is not None and own_incident.is_open):
-            return alert
-        key, title = self._failing_in.get(alert.job_id, (alert.key, alert.title))
-        return alert._replace(key=key, title=title)
-
-    @cached_property
-    def _failure_incidents(self) -> list[Incident]:
-        return [incident for key, incident in self._incidents.items() if key.startswith(_FAILED)]
-
-    @cached_property
-    def _failing_in(self) -> dict[JobId, tuple[str, str]]:
-        """The key and title of an open incident of each job that has not recovered."""
-        return {
-            job: (incident.key, incident.title)
-            for incident in self._failure_incidents
-            if incident.is_open
-            for job in incident.jobs
-            if not incident.recovered_us(job)
-        }
-
-    @cached_property
-    def _ended_us(self) -> dict[JobId, Instant]:
-        """When each job last recovered, or its incident was resolved without a recovery."""
-        ended: dict[JobId, Instant] = {}
-        for incident in self._failure_incidents:
-            for job in (*incident.jobs, *incident.affected):
-                if ended_us := incident.recovered_us(job) or incident.resolved_us:
-                    ended[job] = max(ended_us, ended.get(job, 0))
-        return ended
-
-    def _assign_workflows(self, alerts: list[Alert], assigned: list[Alert]) -> Iterator[Alert]:
-        """Add each workflow to its failed step's incident, if that is open and not full."""
-        homes = dict(self._failing_in)
-        members = defaultdict[str, set[JobId]](set)
-        for incident in self._failure_incidents:
-            if incident.is_open:
-                members[incident.key].update(incident.jobs)
-        for alert in assigned:
-            existing = self._incidents.get(alert.key)
-            if alert.key.startswith(_FAILED) and (
-                not existing or alert.observed_at > existing.resolved_us
-            ):
-                homes[alert.job_id] = alert.key, alert.title
-                members[alert.key].add(alert.job_id)
-        for alert in alerts:
-            step = alert.failed_step
-            if step is None:
-                continue
-            key, title = homes.get(step.job_id, ("", ""))
-            if key and (alert.job_id in members[key] or len(members[key]) < JOBS_MAX):
-                members[key].add(alert.job_id)
-                yield alert._replace(key=key, title=title, execution_id=step.execution_id)
-            else:
-                yield self._in_current_incident(alert)
-
-    def _assign_jobs(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
-        groups: dict[str, list[Alert]] = defaultdict(list)
-        for alert in alerts:
-            own_incident = self._incidents.get(alert.key)
-            if alert.group is None or (own_incident is not None and own_incident.is_open):
-                yield self._in_current_incident(alert)
-            elif own_incident is None or alert.observed_at > own_incident.resolved_us:
-                groups[f"{alert.group.key}@{alert.namespace}"].append(alert)
-        for key, members in groups.items():
-            assigned = members  # if grouping fails, each job is still reported
-            with contained("incident", key):
-                assigned = list(self._assign_group(key, members))
-            yield from assigned
-
-    def _assign_group(self, key: str, alerts: list[Alert]) -> Iterator[Alert]:
-        parts = [
-            self._incidents[part]
-            for part in takewhile(self._incidents.__contains__, _part_keys(key))
+    def _with_source(self, alert: Alert) -> Alert | None:
+        """Assign a workflow to the incident of its step, or a dependent to that of its upstream."""
+        if alert.blocked_by and self._is_separate(alert):
+            return None
+        sources = [
+            member
+            for job_id in _sources(alert)
+            for member in self._memberships[job_id].values()
+            if not member.ended_us and member.key.startswith(_LOSS_TOPICS)
         ]
-        open_parts = [part for part in parts if part.is_open]
-        homes = {job: part.key for part in open_parts for job in part.jobs}
-        resolved = {job: part.resolved_us for part in parts for job in part.jobs}
-        yield from (old._replace(key=homes[old.job_id]) for old in alerts if old.job_id in homes)
-        # A new leader also has the alerts of incidents that are already resolved.
-        new = [
-            alert
-            for alert in alerts
-            if alert.job_id not in homes and alert.observed_at > resolved.get(alert.job_id, 0)
-        ]
-        groups = {alert.job_id: alert.group for alert in new if alert.group}
-        title = self._shared_title(groups, new[0].namespace, bool(open_parts)) if new else ""
-        if not title:
-            yield from new
-            return
-        sizes = Counter(homes.values())
-        for job in groups:
-            homes[job] = next(part for part in _part_keys(key) if sizes[part] < JOBS_MAX)
-            sizes[homes[job]] += 1
-        yield from (alert._replace(key=homes[alert.job_id], title=title) for alert in new)
+        if not (sources and self._accepts(key := max(sources).key, alert)):
+            return None
+        run = alert.failed_step.execution_id if alert.failed_step else alert.execution_id
+        return alert._replace(key=key, execution_id=run, group=None)
 
-    def _shared_title(
-        self, groups: Mapping[JobId, AlertGroup], namespace: str, is_open: bool
-    ) -> str:
-        """Return the title of the incident that these jobs share, or "" if each gets its own."""
-        group = next(iter(groups.values()))
-        title, target = group.title, group.target
-        if len(groups) > SEPARATE_MAX or any(member.is_certain for member in groups.values()):
-            is_down = all(member.is_down for member in groups.values())
-            if is_down and not is_open and target not in self._responsive_targets:
-                title = f"{target} is not responding"
-        elif not (target or group.cause or group.key in _GRADUAL_TOPICS) or not (
-            is_open or len(groups) + self._count_alone(group, namespace) > SEPARATE_MAX
+    def _by_cause(self, alert: Alert) -> Alert:
+        earlier = [member for member in self._earlier(alert) if not member.is_blocked]
+        for member in reversed(earlier):
+            if not member.ended_us and self._continues(member, alert):
+                return alert._replace(key=member.key)
+        if self._is_separate(alert):
+            return alert._replace(group=None, has_other_cause=alert.kind is AlertKind.FAILED)
+        key = self._cause_key(alert)
+        recent = [
+            member.key
+            for member in earlier
+            if not member.ended_us or self._now - member.ended_us < RECURRENCE_WINDOW_US
+        ]
+        if len(recent) >= CAUSES_MAX and key not in recent and self._accepts(recent[-1], alert):
+            return alert._replace(key=recent[-1], group=None, has_other_cause=True)
+        return alert._replace(key=key)
+
+    def _continues(self, member: _Membership, alert: Alert) -> bool:
+        """Return whether an alert is about a problem that its job already has in an incident."""
+        group, incident = _group(alert), self._open[member.key]
+        if incident.namespace not in ("", alert.namespace):
+            return False
+        is_of_earlier_release = incident.stored is not None and not incident.stored.first_us
+        # A workflow's failure that is read again from the history does not have its failed step.
+        is_same_run = bool(alert.job and alert.job.spec.is_workflow) and member.fire_us == alert.at
+        has_same_cause = member.key.startswith((f"{group.key}:", f"{group.key}@"))
+        is_still_late = alert.kind is AlertKind.NOT_DONE
+        return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
+
+    def _cause_key(self, alert: Alert) -> str:
+        """Return the key of the incident that a job joins or opens for an alert's cause."""
+        group = _group(alert)
+        key, outage = f"{group.key}@{alert.namespace}", f"{group.outage}@{alert.namespace}"
+        if (
+            group.is_presumed
+            and len(self._with_symptom[group.key, alert.namespace]) <= SEPARATE_MAX
         ):
-            return ""
-        return title if namespace == "default" else f"{title} ({namespace})"
+            key = f"{group.key}:{alert.job_id}"
+        elif outage in self._open:
+            key = outage
+        elif key == outage:  # the failures that have opened the circuit may have an incident
+            key = next(self._recent_keys(f"{group.outage}:", alert.namespace), outage)
+        further = (f"{key}#{number}" for number in count(2))
+        keys = chain(self._parts[key], [key], further)
+        return next(part for part in keys if self._accepts(part, alert))
 
-    def _count_alone(self, group: AlertGroup, namespace: str) -> int:
-        """Return how many jobs with a group's problem have their own open incident."""
-        if not group.cause:
-            return self._failing_alone[group.target or group.key, namespace]
-        return sum(  # an incident's text ends with the line of its cause
-            jobs
-            for (text, space), jobs in self._failing_alone.items()
-            if space == namespace and text.endswith(group.cause)
-        )
-
-    @cached_property
-    def _failing_alone(self) -> Counter[tuple[str, str]]:
-        """The number of jobs with their own open incident, by what they may share and namespace."""
-        counts = Counter[tuple[str, str]]()
-        for key, incident in self._incidents.items():
-            topic, _, job_id = key.partition(":")
-            is_own = incident.is_open and incident.jobs[:1] == (job_id,)
-            if is_own and (job := self._view.job(job_id)):
-                if key.startswith(_FAILED):
-                    topic = job_server_name(job.spec) or mask(incident.cause)
-                counts[topic, job.namespace] += 1
-        return counts
-
-    @cached_property
-    def _responsive_targets(self) -> set[str]:
-        """The servers that recent successful runs called. Scans every job, once per outage."""
-        since = self._now - RESPONSIVE_US
-        return {
-            job_server_name(job.spec)
-            for job in self._view.jobs()
-            if (latest := self._view.last_run(job.id))
-            and (last := latest.real)
-            and last.status is Status.SUCCESS
-            and last.scheduled_us > since
-        }
+    def _recent_keys(self, start: str, namespace: str) -> Iterator[str]:
+        for key, incident in reversed(self._open.items()):
+            age_us = self._now - incident.stored.last_us if incident.stored else 0
+            is_recent = incident.namespace == namespace and age_us < RECURRENCE_WINDOW_US
+            if is_recent and key.startswith(start):
+                yield key
 
 
-def _part_keys(key: str) -> Iterator[str]:
-    yield key
-    yield from (f"{key}#{number}" for number in count(2))
+def _group(alert: Alert) -> AlertGroup:
+    assert alert.group is not None
+    return alert.group
+
+
+def _sources(alert: Alert) -> tuple[JobId, ...]:
+    """Return the jobs whose problem has caused an alert."""
+    return (alert.failed_step.job_id,) if alert.failed_step else alert.blocked_by
+
+
+def _sources_first(alerts: list[Alert]) -> Iterator[Alert]:
+    while alerts:
+        pending = {alert.job_id for alert in alerts}
+        later = [alert for alert in alerts if not pending.isdisjoint(_sources(alert))]
+        if len(later) == len(alerts):  # a workflow runs a job that depends on it
+            break
+        yield from (alert for alert in alerts if pending.isdisjoint(_sources(alert)))
+        alerts = later
+    yield from alerts

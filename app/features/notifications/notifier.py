@@ -37,6 +37,8 @@ from engine.state.messages.incidents import RecordIncidents
 POLL_INTERVAL_S: Final = 0.5
 EVALUATION_INTERVAL_US: Final = 5_000_000
 """Minimum interval between evaluations of ongoing conditions. Longer if they are slow."""
+UNNOTIFIED_INTERVAL_US: Final = 2_000_000
+"""Minimum interval between updates of incidents while there is no channel to notify."""
 TALLY_US: Final = 300_000_000
 MONTH_US: Final = 30 * 86_400_000_000
 FIRST_WAIT_US: Final = 5_000_000
@@ -143,12 +145,17 @@ class Notifier:
         await self._recall_skipped_entries(self._inherited_index)
         now, alerted_index = self._clock.now_us(), self._collected_index()
         number, alerts = self._collector.after(self._number, now, self._inherited_index)
-        if self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
+        has_channels = bool(view.resources("channel"))
+        if self._level() < RecordIncidents.LEVEL or not (has_channels or self._has_work(alerts)):
             self._number = number
+            return
+        if not has_channels and 0 < now - self._planned_us < UNNOTIFIED_INTERVAL_US:
             return
         alerts = self._as_news(alerts, now)
         rules = rules_of(view)
-        if now >= self._next_evaluation_us:
+        if not has_channels:
+            self._ongoing_alerts = []
+        elif now >= self._next_evaluation_us:
             external_alerts = self._forecast_alerts(), self._budget_alerts()
             self._ongoing_alerts = await asyncio.to_thread(
                 lambda: list(
@@ -196,6 +203,12 @@ class Notifier:
                     self._sending.add(message.id)
                     threads.submit(message.channel, partial(self._deliver, incident, message))
 
+    def _has_work(self, alerts: Sequence[Alert]) -> bool:
+        """Return whether a cluster without channels has incidents to record or resolve."""
+        if not rules_at(self._level()).groups_incidents_by_cause:
+            return False
+        return bool(alerts) or any(incident.is_open for incident in self._store.view.incidents())
+
     def _collected_index(self) -> int:
         """Return the log index up to which all alerts are collected, or 0 to store none."""
         index = self._collector.index
@@ -226,7 +239,7 @@ class Notifier:
             after, through = max(gap[0], alerted_index), gap[1]
             failures: Sequence[PastFailure] | None = ()
             with contained("history query", "recent failures"):
-                if after < through and self._store.view.resources("channel"):
+                if after < through and (alerted_index or self._store.view.resources("channel")):
                     failures = await asyncio.to_thread(
                         self._past_failures, since_us, through, after
                     )
@@ -271,7 +284,7 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
         return structs.replace(message, due_us=max(later.due_us, clock.now_us()) + FIRST_WAIT_US)
     attempts = message.attempts + 1
     try:
-        send(incident, message)
+        send(incident.for_channel(message.channel), message)
     except Exception as error:  # includes bugs in a channel's library: the message is retried
         now = clock.now_us()
         failure = error if isinstance(error, Undelivered) else Undelivered("")

@@ -6,15 +6,14 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
-from app.features.notifications.alerts import Alert
-from app.features.notifications.grouping import JOBS_MAX, Grouper, job_name_of
+from app.features.notifications.alerts import RECURRENCE_WINDOW_US, Alert
+from app.features.notifications.grouping import JOBS_MAX, Grouper, is_shared, job_name_of
 from app.features.notifications.routing import with_messages
 from app.features.notifications.rules import Rule
 from app.features.notifications.tracking import (
     RECORD_INTERVAL_US,
-    RECURRENCE_WINDOW_US,
     TRACKED_KINDS,
     downgraded,
     recently_ended,
@@ -24,6 +23,7 @@ from app.features.notifications.tracking import (
     without_warnings,
 )
 from engine.core.containment import report_item_failure
+from engine.core.english import counted
 from engine.core.ids import Instant, incident_id
 from engine.core.version import LEVEL
 from engine.model.incident import AlertKind, Incident
@@ -55,7 +55,8 @@ def plan(
         incidents: the existing incidents, to use instead of those in `view`.
         level: the log format level that all nodes support.
     """
-    existing = view.incidents() if incidents is None else incidents
+    existing = view.incidents() if incidents is None else [*incidents]
+    is_current = rules_at(level).groups_incidents_by_cause
     latest_by_key = {
         incident.key: incident for incident in existing
     }  # the latest incident for each cause
@@ -65,7 +66,9 @@ def plan(
     ]
     latest = {alert.job_id: alert for alert in alerts if alert.kind is AlertKind.WARNING}
     unwarned = {job_id for job_id, alert in latest.items() if alert.is_over}
-    for alert in Grouper(view, latest_by_key, now).assign(problems):
+    if not is_current:
+        problems = [*map(_for_older_nodes, problems)]
+    for alert in Grouper(view, existing, rules, now).assign(problems):
         causes[alert.key].append(alert)
     changed: list[Incident] = []
     if successes := [
@@ -89,11 +92,17 @@ def plan(
         except Exception as error:
             report_item_failure("incident", key, error)
             continue
-        if incident is not before and not rules_at(level).records_losses:
+        if incident is not before and not is_current:
             incident = downgraded(incident, level)
         if incident != before:
             changed.append(incident)
     return changed
+
+
+def _for_older_nodes(alert: Alert) -> Alert:
+    """Return an alert without the groupings that a leader of an older release cannot continue."""
+    group = None if alert.kind is AlertKind.NOT_DONE else alert.group
+    return alert._replace(blocked_by=(), group=group)
 
 
 def _advance(
@@ -117,7 +126,7 @@ def _advance(
 def _is_over(incident: Incident, now: Instant) -> bool:
     """Return whether an incident that has no current alert can be resolved."""
     is_flapping = incident.openings > 1 and now - incident.last_us < RECURRENCE_WINDOW_US
-    if incident.kind in TRACKED_KINDS and is_flapping:
+    if incident.kind in TRACKED_KINDS - {AlertKind.NOT_DONE} and is_flapping:
         return False
     return all(job.recovered_us for job in incident.affected.values())
 
@@ -131,15 +140,14 @@ def _with_alerts(
             alert
             for alert in alerts
             if alert.observed_at > existing.resolved_us
-            or (alert.group and alert.job_id not in existing.jobs)
+            or (alert.job and alert.job_id not in existing.jobs)
         ]
     if existing is not None and not alerts:
         return existing
-    latest = alerts[-1]
     incident = (
         existing
         if existing is not None and existing.is_open
-        else _open_incident(existing, latest, now)
+        else _open_incident(existing, alerts[0], now)
     )
     jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
     last_us = max(alert.at for alert in alerts)
@@ -152,21 +160,40 @@ def _with_alerts(
         and last_us - existing.last_us < RECORD_INTERVAL_US
     ):
         return existing
-    return structs.replace(
+    first_us = min(alert.work_us or alert.at for alert in alerts)
+    incident = structs.replace(
         incident,
         jobs=jobs[:JOBS_MAX],
         jobs_total=len(jobs),
         last_us=last_us,
-        cause=latest.cause,
-        execution_id=latest.execution_id,
+        first_us=min(first_us, incident.first_us) if incident.first_us else UNSET,
     )
+    own = [alert for alert in alerts if not alert.blocked_by]
+    return _described(incident, own) if own else incident
+
+
+def _described(incident: Incident, alerts: list[Alert]) -> Incident:
+    """Give an incident the cause of its latest alert, and a title that fits its jobs."""
+    incident = structs.replace(
+        incident, cause=alerts[-1].cause, execution_id=alerts[-1].execution_id
+    )
+    groups, roots = [alert.group for alert in alerts if alert.group], incident.root_jobs
+    if not (groups and roots and is_shared(incident)):
+        return incident
+    group, name, title = groups[-1], incident.affected[roots[0]].name, incident.title
+    if is_common := len(roots) > 1 or group.is_general:
+        names = f"{name.partition('/')[2] or 'A job'} and {counted(len(roots) - 1, 'other job')}"
+        title = group.title.replace("{jobs}", names)
+        title += "" if incident.namespace == "default" else f" ({incident.namespace})"
+    if any(job.notified for job in incident.affected.values()):
+        return structs.replace(incident, title=title)
+    return structs.replace(incident, title=title, job_name="" if is_common else name)
 
 
 def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Incident:
     """Reopen a recently resolved incident, or open a new one. It has no jobs yet."""
     # A forecast incident covers one day's batch, however much later it changes.
-    is_same = alert.kind is AlertKind.FORECAST
-    if resolved is not None and (is_same or now - resolved.resolved_us < RECURRENCE_WINDOW_US):
+    if resolved is not None and (alert.kind is AlertKind.FORECAST or _recurs(resolved, alert, now)):
         return structs.replace(
             resolved,
             title=alert.title,
@@ -175,6 +202,7 @@ def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Inc
             openings=resolved.openings + 1,
             resolved_us=0,
             acknowledged_us=0,
+            previous_us=resolved.last_us,
         )
     return Incident(
         id=incident_id(alert.key, now),
@@ -185,4 +213,13 @@ def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Inc
         opened_us=now,
         last_us=alert.at,
         namespace=alert.namespace if alert.kind is AlertKind.ALARM else "",
+        affected=recently_ended(resolved, now) if resolved else {},
+        first_us=alert.at,
+        previous_us=resolved.last_us if resolved else UNSET,
     )
+
+
+def _recurs(resolved: Incident, alert: Alert, now: Instant) -> bool:
+    """Return whether an incident's problem is back, rather than that of another single job."""
+    is_other_job = resolved.job_name and alert.job_id not in (*resolved.jobs, *resolved.affected)
+    return now - resolved.resolved_us < RECURRENCE_WINDOW_US and not is_other_job

@@ -6,16 +6,19 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
-from msgspec import structs
-
-from app.features.notifications.alerts import PAUSE_TOPIC, job_in, recorded_job
+from app.features.notifications.alerts import (
+    PAUSE_TOPIC,
+    RECURRENCE_WINDOW_US,
+    job_in,
+    recorded_job,
+)
 from app.features.notifications.grouping import is_shared
+from app.features.notifications.outbox import Outbox
 from app.features.notifications.rules import Rule
-from app.features.notifications.tracking import RECURRENCE_WINDOW_US
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
-from engine.model.incident import AlertKind, Incident, Message, NotificationReason
+from engine.model.incident import AlertKind, Incident, NotificationReason
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
@@ -24,12 +27,6 @@ from engine.model.resource import Resource
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 
-UPDATE_FIRST_US: Final = 2_000_000
-"""Delay for collecting jobs that join an incident. It doubles with each update to a channel."""
-UPDATE_MAX_US: Final = 300_000_000
-JOBS_NAMED: Final = 10
-REPEATS_MAX: Final = 10
-"""Maximum finished updates, and reminders, that an incident retains for each channel."""
 _RULE_SPECIFIC_KINDS: Final = frozenset(
     {AlertKind.LONG, AlertKind.NOT_DONE, AlertKind.BUDGET, AlertKind.FORECAST}
 )
@@ -37,7 +34,7 @@ _RULE_SPECIFIC_KINDS: Final = frozenset(
 
 def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: Instant) -> Incident:
     """Return an incident with its due messages added, or the same object if none is due."""
-    outbox = _Outbox(incident, now)
+    outbox = Outbox(incident, now)
     if not incident.is_open:
         outbox.resolve()
         return outbox.incident
@@ -52,16 +49,25 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
                     audience[channel] |= dict.fromkeys(jobs)
     for channel, reported in audience.items():
         outbox.announce(channel, list(reported))
-    for rule, channels, jobs in () if incident.acknowledged_us else matches:
+    is_answered = incident.acknowledged_us or incident.is_snoozed(now)
+    for rule, channels, jobs in () if is_answered else matches:
         with contained("alert rule", rule.key):
             spec, failing = rule.spec, [job for job in jobs if not incident.recovered_us(job)]
             if jobs and not failing:
                 continue
-            if spec.escalate_after and outbox.age(channels) >= parse_duration(spec.escalate_after):
+            if spec.escalate_after and outbox.age(channels, failing) >= parse_duration(
+                spec.escalate_after
+            ):
                 for channel in _channels(view, rule, spec.escalate_to, incident, now):
                     outbox.add(channel, NotificationReason.ESCALATED, failing)
-            for channel in channels if spec.remind_every else ():
-                outbox.remind(channel, failing, parse_duration(spec.remind_every))
+            for channel in channels:
+                outbox.end_snooze(channel, failing)
+                if spec.remind_every:
+                    outbox.remind(channel, failing, parse_duration(spec.remind_every))
+    recovered = [job for job in incident.jobs if incident.recovered_us(job)]
+    if 0 < len(recovered) < len(incident.jobs) and incident.first_us and outbox.open_channels():
+        unannounced = {key for key, jobs in audience.items() if outbox.unannounced(key, jobs)}
+        outbox.resolve(unannounced | _channels_of_failing_jobs(view, rules, incident, now))
     return outbox.incident
 
 
@@ -75,6 +81,19 @@ def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Mes
         if message.channel in _channels(view, rule, names, incident, message.made_us)
     }
     return sorted(links)
+
+
+def _channels_of_failing_jobs(
+    view: View, rules: Sequence[Rule], incident: Incident, now: Instant
+) -> set[str]:
+    """Return the channels that were or may be notified about a job which has not recovered."""
+    failing = {key: job for key, job in incident.affected.items() if not job.recovered_us}
+    channels = {channel for job in failing.values() for channel in job.notified}
+    for rule in rules:
+        if any(_selected(view, rule, incident, job_id) for job_id in failing):
+            channels.update(_channels(view, rule, rule.spec.channels, incident, now))
+            channels.update(rule.recipients, _on_call(view, rule, rule.spec.escalate_to, now))
+    return channels
 
 
 class Router:
@@ -93,124 +112,46 @@ class Router:
                         yield rule.spec, channel
 
 
-class _Outbox:
-    """Adds messages to an incident."""
-
-    def __init__(self, incident: Incident, now: Instant):
-        self.incident = incident
-        self._now = now
-
-    def add(self, channel: str, news: NotificationReason, jobs: Sequence[JobId] = ()) -> None:
-        """Add a new message to an incident, and drop the oldest repeated ones over the limit."""
-        if self._find(channel, news) is not None:
-            return
-        message = self.incident.message(channel, news, self._now)
-        messages = [*self.incident.messages, structs.replace(message, jobs=(*jobs[:JOBS_NAMED],))]
-        if news in (NotificationReason.UPDATED, NotificationReason.REMINDER):
-            finished = [
-                old for old in self._sent_to(channel) if old.news is news and old.due_us is None
-            ]
-            messages = [
-                existing for existing in messages if existing not in finished[:-REPEATS_MAX]
-            ]
-        self.incident = structs.replace(self.incident, messages=tuple(messages))
-
-    def announce(self, channel: str, jobs: list[JobId]) -> None:
-        """Send a channel an incident's first message, or an update on jobs that joined since."""
-        affected, acknowledged_us = self.incident.affected, self.incident.acknowledged_us
-        new = {
-            job_id: job
-            for job_id in jobs
-            if (job := affected.get(job_id)) and channel not in job.notified
-        }
-        joined = [job.joined_us for job in new.values()]
-        if (first := self._find(channel, NotificationReason.OPENED)) is None:
-            # An acknowledgement covers only the jobs that were affected at the time.
-            if acknowledged_us and max(joined, default=0) <= acknowledged_us:
-                return
-            self.add(channel, NotificationReason.OPENED, jobs)
-        elif new and self._is_update_due(first, min(joined)):
-            self.add(channel, NotificationReason.UPDATED, list(new))
-        else:
-            return
-        notified = {
-            job_id: structs.replace(job, notified=(*job.notified, channel))
-            for job_id, job in new.items()
-        }
-        self.incident = structs.replace(self.incident, affected=affected | notified)
-
-    def _is_update_due(self, first: Message, joined_us: Instant) -> bool:
-        if all(job.recovered_us for job in self.incident.affected.values()):
-            return True  # the incident is about to be resolved
-        updates = sum(
-            message.news is NotificationReason.UPDATED and message.made_us >= first.made_us
-            for message in self._sent_to(first.channel)
-        )
-        return self._now - joined_us >= min(UPDATE_FIRST_US << min(updates, 10), UPDATE_MAX_US)
-
-    def remind(self, channel: str, jobs: list[JobId], interval_us: int) -> None:
-        """Send a reminder if the channel's last message is old enough and no longer waiting."""
-        sent = self._sent_to(channel)
-        is_waiting = not sent or (sent[-1].due_us is not None and not sent[-1].delivered_us)
-        if not is_waiting and self._now - sent[-1].made_us >= interval_us:
-            self.add(channel, NotificationReason.REMINDER, jobs)
-
-    def resolve(self) -> None:
-        """Report an incident's resolution to the channels notified since it last opened."""
-        for channel in dict.fromkeys(message.channel for message in self.incident.messages):
-            if self._find(channel, NotificationReason.OPENED) or self._find(
-                channel, NotificationReason.ESCALATED
-            ):
-                self.add(channel, NotificationReason.RESOLVED)
-
-    def age(self, channels: Iterable[str]) -> int:
-        """Return the microseconds since the first of these channels was notified."""
-        opened = (self._find(channel, NotificationReason.OPENED) for channel in channels)
-        return max((self._now - message.made_us for message in opened if message), default=0)
-
-    def _find(self, channel: str, news: NotificationReason) -> Message | None:
-        message_id = self.incident.message(channel, news, self._now).id
-        return next(
-            (message for message in self.incident.messages if message.id == message_id), None
-        )
-
-    def _sent_to(self, channel: str) -> list[Message]:
-        return [message for message in self.incident.messages if message.channel == channel]
-
-
 def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> list[JobId] | None:
     """Return the jobs of an incident that a rule reports now, or None if it does not apply."""
     spec, kind = rule.spec, incident.kind
-    if kind not in spec.on or spec.is_quiet(now):
+    if spec.is_quiet(now):
         return None
     if kind in _RULE_SPECIFIC_KINDS:
-        return [] if incident.key.startswith(f"{kind}:{rule.key}:") else None
+        is_own = kind in spec.on and incident.key.startswith(f"{kind}:{rule.key}:")
+        return [job for job in incident.jobs if job in incident.affected] if is_own else None
     if not incident.jobs:
-        if not spec.covers_namespace(incident.namespace):
+        if kind not in spec.on or not spec.covers_namespace(incident.namespace):
             return None
         # A rule that selects jobs reports only its own namespace's alarms, and only if `on` is set.
         is_own = incident.namespace == rule.namespace and not spec.has_default_alerts
         return None if (spec.jobs or spec.tags) and not is_own else []
     jobs = []
     for job_id in incident.jobs:
-        job, recovered_us = job_in(view, incident, job_id), incident.recovered_us(job_id)
-        if job is None or (recovered_us and now - recovered_us >= RECURRENCE_WINDOW_US):
-            continue
-        if job.namespace != incident.namespace and is_shared(incident):
-            continue
-        candidates = [job]
-        # A rule without selectors applies to the job itself, unless it yields to another rule.
-        if (affected := incident.affected.get(job_id)) and (spec.jobs or spec.tags):
-            workflows = filter(None, map(view.job, affected.workflows))
-            candidates += [outer for outer in workflows if outer.namespace == job.namespace]
-            if affected.name and not affected.notified:  # it may have been edited since
-                candidates.append(recorded_job(job_id, affected.name, affected.tags))
-        if any(
-            rule.applies_to(candidate, kind) and _has_reached(view, incident, candidate, spec.after)
-            for candidate in candidates
-        ):
+        if 0 < incident.recovered_us(job_id) <= now - RECURRENCE_WINDOW_US:
+            job = incident.affected[job_id]
+            if job.notified or job.joined_us >= (incident.snoozed_until_us or 0):
+                continue  # otherwise a snooze has held back its update
+        selected = _selected(view, rule, incident, job_id)
+        if any(_has_reached(view, incident, candidate, spec.after) for candidate in selected):
             jobs.append(job_id)
     return jobs or None
+
+
+def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list[Job]:
+    """Return a job of an incident, and its workflows, as far as an alert rule applies to them."""
+    spec, kind = rule.spec, incident.kind_of(job_id)
+    job = job_in(view, incident, job_id) if kind in spec.on else None
+    if job is None or (job.namespace != incident.namespace and is_shared(incident)):
+        return []
+    candidates = [job]
+    # A rule without selectors applies to the job itself, unless it yields to another rule.
+    if (affected := incident.affected.get(job_id)) and (spec.jobs or spec.tags):
+        workflows = filter(None, map(view.job, affected.workflows))
+        candidates += [outer for outer in workflows if outer.namespace == job.namespace]
+        if affected.name and not affected.notified:  # it may have been edited since
+            candidates.append(recorded_job(job_id, affected.name, affected.tags))
+    return [candidate for candidate in candidates if rule.applies_to(candidate, kind)]
 
 
 def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bool:

@@ -20,7 +20,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.cause import Cause
 from engine.model.runs.context import fire_time_key
-from engine.model.runs.execution import Execution, Trigger
+from engine.model.runs.execution import AttemptOutcome, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step
@@ -37,7 +37,8 @@ def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instan
     """Build the alert for a loss. It reads the state, so call it when the event is applied."""
     job, loss = event.job, view.loss(event.job.id)
     if isinstance(event, FiresSkipped):
-        alert = _skip_alert(event, seen_us)._replace(work=fire_time_key(job.id, event.last_us))
+        work = fire_time_key(job.id, event.last_us)
+        alert = _skip_alert(view, event, seen_us)._replace(work=work, work_us=event.first_us)
     else:
         run = event.execution
         parent = view.execution(run.part.run) if run.part and is_step(job.id) else None
@@ -47,20 +48,21 @@ def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instan
             execution_id=run.id,
             workflows=workflows_of(view, job, run),
             work=(parent or run).full_context.work,
+            work_us=run.full_context.work_us,
         )
     if loss and alert.kind is not AlertKind.EXPERIMENT:
         return alert._replace(losses=loss.count)
     return alert
 
 
-def _skip_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
+def _skip_alert(view: View, event: FiresSkipped, seen_us: Instant) -> Alert:
     job, fire_us, cause = event.job, event.last_us, f"skipped: {event.reason}"
     if event.experiment:
         alert = experiment_alert(event.experiment, job, fire_us, seen_us, cause)
     elif event.reason_code is Reason.TOO_LATE:
         alert = _late_alert(event, seen_us)
     else:
-        alert = _missed_run_alert(job, fire_us, seen_us, cause)
+        alert = _missed_run_alert(view, event, fire_us, seen_us, cause)
     return alert._replace(execution_id="" if job.spec.runs_elsewhere else event.id)
 
 
@@ -73,21 +75,45 @@ def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
     is_missed = event.outcome is Outcome.MISSED
     # The job already belongs to the incident of an open circuit.
     if is_missed and not is_behind_open_circuit(view, run):
-        return _missed_run_alert(job, run.scheduled_us, seen_us, f"{event.status}: {event.reason}")
-    is_silent = result is not None and result.status_code in _TARGET_DOWN_CODES
+        return _missed_run_alert(
+            view, event, run.scheduled_us, seen_us, f"{event.status}: {event.reason}"
+        )
     if result is not None and result.injected and result.is_injected_failure:
-        name, is_silent = result.injected.experiment, False
+        name = result.injected.experiment
         cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
     if step := _calling_step(view, job, run):
         cause = f"{step}: {cause}"
-    is_down = is_silent and uses_shared_server(job.spec.protocol)
-    alert = run_alert(job, run, cause, seen_us, is_down=is_down)
-    # Jobs without a common target share a cause, unless it is only an error like "exit status 1".
-    if alert.group is None and cause != error:
-        key = f"failed:cause:{sha256(found.masked.encode(errors='replace')).hexdigest()[:16]}"
-        group = AlertGroup(key, "Several jobs fail with the same cause", cause=found.masked)
-        return alert._replace(group=group)
-    return alert
+    return run_alert(job, run, cause, seen_us, _failure_group(event))
+
+
+def _failure_group(event: ExecutionEnded) -> AlertGroup:
+    """Return the cause of a failed run. The errors of different servers are different causes."""
+    job, run, result, cause = event.job, event.execution, event.result, event.cause
+    # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
+    target = job_server_name(job.spec) if run.attempt_started_us or run.awaits else ""
+    if target and run.awaits:
+        return outage_group(target)
+    if target and uses_shared_server(job.spec.protocol):
+        title, outage = f"Jobs that call {target} fail", outage_group(target).key
+        if result and result.status_code in _TARGET_DOWN_CODES and not result.is_injected_failure:
+            return AlertGroup(f"{outage}:{_digest(cause.masked)}", title, outage)
+        return AlertGroup(f"failed:{_digest(target, cause.masked)}", title)
+    if cause.is_explained and not (result and result.outcome is AttemptOutcome.TIMEOUT):
+        return AlertGroup(f"failed:{_digest(cause.masked)}", "{jobs} failed with the same cause")
+    # An exit status or a timeout suggests a common cause only if many jobs of one host have it.
+    key = f"failed:{_digest(target or job.id, cause.masked)}"
+    return AlertGroup(key, "{jobs} failed", is_presumed=True)
+
+
+def outage_group(target: str) -> AlertGroup:
+    """Return the cause of the runs that wait for a target's circuit breaker."""
+    key = f"failed:{target}"
+    return AlertGroup(key, f"{target} is not responding", outage=key, is_general=True)
+
+
+def _digest(*texts: str) -> str:
+    """Return a short hash, because the key of an incident must not quote a log."""
+    return sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
 
 
 def is_behind_open_circuit(view: View, run: Execution) -> bool:
@@ -111,13 +137,8 @@ def _calling_step(view: View, job: Job, run: Execution) -> str:
     return f"step {run.part.node} of {name_of(workflow)}"
 
 
-def run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, *, is_down: bool) -> Alert:
+def run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, group: AlertGroup) -> Alert:
     """Build the alert for a run that failed, or that is waiting for its target."""
-    group = None
-    # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
-    if (run.attempt_started_us or run.awaits) and (target := job_server_name(job.spec)):
-        title, waits = f"Jobs that call {target} fail", bool(run.awaits)
-        group = AlertGroup(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
     return job_alert(
         AlertKind.FAILED,
         "failed",
@@ -148,15 +169,15 @@ def experiment_alert(
         at=fire_us,
         observed_at=seen_us,
         cause=cause,
-        group=AlertGroup(f"experiment:{experiment}", title, is_certain=True),
+        group=AlertGroup(f"experiment:{experiment}", title, is_general=True),
         runs_disabled=not job.enabled,
     )
 
 
 def _late_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
-    group = AlertGroup("missed", "Fire times were missed", is_certain=True)
+    group = AlertGroup("missed", "Fire times were missed", is_general=True)
     if event.job.spec.runs_elsewhere:
-        group = AlertGroup("heartbeats", "Several heartbeats missed their pings")
+        group = AlertGroup("heartbeats", "Several heartbeats missed their pings", is_presumed=True)
     return job_alert(
         AlertKind.MISSED,
         "missed",
@@ -169,7 +190,14 @@ def _late_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
     )
 
 
-def _missed_run_alert(job: Job, fire_us: Instant, seen_us: Instant, cause: str) -> Alert:
+def _missed_run_alert(
+    view: View, event: ExecutionEnded | FiresSkipped, fire_us: Instant, seen_us: Instant, cause: str
+) -> Alert:
+    job, reason = event.job, event.reason_code
+    names = job.spec.depends_on if reason is Reason.DEPENDENCY else ()
+    works = (view.dependency_outcome(other.id, fire_us) for other in map(view.job, names) if other)
+    unmet = [work for work in works if work and work.status is not Status.SUCCESS]
+    key = f"lost:{reason}:{_digest(*sorted(work.job_id for work in unmet))}"
     return job_alert(
         AlertKind.MISSED,
         "lost",
@@ -178,7 +206,8 @@ def _missed_run_alert(job: Job, fire_us: Instant, seen_us: Instant, cause: str) 
         at=fire_us,
         observed_at=seen_us,
         cause=f"the latest run was {cause}",
-        group=AlertGroup("lost", "Runs of several jobs are skipped or cancelled"),
+        group=AlertGroup(key, "{jobs} missed a run", is_presumed=not unmet),
+        blocked_by=tuple(work.job_id for work in unmet if work.outcome.is_loss),
         runs_disabled=not job.enabled,
     )
 
@@ -212,7 +241,7 @@ def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Insta
         observed_at=seen_us,
         cause=f"{warnings[0]}{more}" if warnings else "",
         execution_id=event.execution.id,
-        group=AlertGroup(f"warning:{shared}", "Several jobs succeeded with the same warning"),
+        group=AlertGroup(f"warning:{_digest(shared)}", "{jobs} succeeded with the same warning"),
         runs_disabled=not event.job.enabled,
         is_over=not warnings,
     )

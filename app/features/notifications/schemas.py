@@ -50,6 +50,14 @@ class Incident(IncidentSummary):
 
     recovered: NotRequired[Annotated[list[str], Field(default=[])]]
     """The entries of `jobs` that have recovered."""
+    blocked: NotRequired[list[str]]
+    """The entries of `jobs` that missed a run because they depend on another one."""
+    namespace: NotRequired[str]
+    first_at: NotRequired[str]
+    """The time of the earliest work that was lost."""
+    previous_at: NotRequired[str | None]
+    """When the same cause was last seen before. Null if it is new."""
+    snoozed_until: NotRequired[str | None]
     messages: list[SentMessage]
 
 

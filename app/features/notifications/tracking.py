@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
-from app.features.notifications.alerts import FRESH_US, PAUSE_TOPIC, Alert
+from app.features.notifications.alerts import FRESH_US, PAUSE_TOPIC, RECURRENCE_WINDOW_US, Alert
 from app.features.notifications.grouping import is_shared
 from engine.core.ids import Instant, JobId
 from engine.model.incident import (
@@ -18,19 +18,26 @@ from engine.model.incident import (
 )
 from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Status
+from engine.model.runs.log_text import mask
 from engine.model.runs.outcome import Outcome
 from engine.model.workflows.workflow import graph_of, is_step, workflow_id
 from engine.state.levels import rules_at
 from engine.state.view import View
 
 TRACKED_KINDS: Final = frozenset(
-    {AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT, AlertKind.WARNING}
+    {
+        AlertKind.FAILED,
+        AlertKind.MISSED,
+        AlertKind.EXPERIMENT,
+        AlertKind.WARNING,
+        AlertKind.NOT_DONE,
+    }
 )
-RECURRENCE_WINDOW_US: Final = 600_000_000
-"""A problem that returns within this time counts as the same problem."""
 RECORD_INTERVAL_US: Final = 60_000_000
 """Minimum interval between writes of a repeated failure to the Raft log."""
 CAUSE_MAX: Final = 300
+OTHER_CAUSE_US: Final = 3_600_000_000
+"""Minimum interval between updates about a job whose cause keeps changing."""
 
 
 def with_failures(
@@ -43,7 +50,8 @@ def with_failures(
     changes, members = {}, set(incident.jobs)
     for alert in alerts:
         old = incident.affected.get(alert.job_id) if alert.job_id in members else None
-        if old is not None and not _is_change(old, alert, thresholds):
+        is_news = old is None or _is_news(incident, old, alert, now)
+        if old is not None and not (is_news or _is_change(old, alert, thresholds)):
             continue
         job = AffectedJob(
             fire_us=alert.at,
@@ -56,14 +64,12 @@ def with_failures(
             tags=dict(alert.job.spec.tags) if alert.job else {},
             losses=alert.losses,
             work=alert.work,
+            is_blocked=bool(alert.blocked_by) and (old is None or is_news or old.is_blocked),
         )
         step = incident.affected.get(alert.failed_step.job_id) if alert.failed_step else None
         if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
             job = structs.replace(job, notified=step.notified)
-        # A flapping job is not announced again: the channels still consider it failing.
-        if old is not None and (
-            not old.recovered_us or now - old.recovered_us < RECURRENCE_WINDOW_US
-        ):
+        if old is not None and not is_news:
             workflows = (*dict.fromkeys((*old.workflows, *alert.workflows)),)
             job = structs.replace(
                 job, joined_us=old.joined_us, notified=old.notified, workflows=workflows
@@ -75,7 +81,18 @@ def with_failures(
     return structs.replace(incident, affected=affected, namespace=alerts[-1].namespace)
 
 
+def _is_news(incident: Incident, job: AffectedJob, alert: Alert, now: Instant) -> bool:
+    """Return whether a job of an incident is announced again. One that flaps is not."""
+    if job.recovered_us and now - job.recovered_us >= RECURRENCE_WINDOW_US:
+        return alert.observed_at > job.recovered_us
+    if alert.has_other_cause and mask(alert.cause[:CAUSE_MAX]) != mask(job.cause):
+        return job.joined_us == incident.opened_us or now - job.joined_us >= OTHER_CAUSE_US
+    return job.is_blocked and not alert.blocked_by
+
+
 def _is_change(job: AffectedJob, alert: Alert, thresholds: Collection[int]) -> bool:
+    if alert.job is None:  # a placeholder
+        return False
     if job.recovered_us:
         return alert.observed_at > job.recovered_us
     if not set(alert.workflows).issubset(job.workflows):
@@ -119,10 +136,10 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     job, failure = view.job(job_id), incident.affected[job_id]
     if job is None or not (job.enabled or failure.runs_disabled):
         return True
-    if job.namespace != incident.namespace and is_shared(incident):
+    if job.namespace != incident.namespace and is_shared(incident) and not incident.job_name:
         return True
-    if incident.key.startswith(PAUSE_TOPIC):
-        return True  # its alert lasts as long as the pause
+    if incident.key.startswith(PAUSE_TOPIC) or incident.kind is AlertKind.NOT_DONE:
+        return True  # its alert lasts as long as the condition
     if incident.kind is AlertKind.WARNING:
         return False  # see `without_warnings`
     latest = view.last_run(workflow_id(job_id))  # steps have no record of their own
@@ -132,6 +149,9 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         return True
     if _is_workflow_open(view, failure):
         return False
+    if any(workflow in incident.affected and view.loss(workflow) for workflow in failure.workflows):
+        # A success of the job may have been another entry of the same fan-out.
+        return view.recent_outcome(job_id, failure.work, failure.fire_us) is Outcome.SUCCEEDED
     if failure.losses:
         return view.loss(workflow_id(job_id)) is None
     return _has_succeeded_since(view, job_id, failure, last)
@@ -199,6 +219,9 @@ def upgraded(view: View, incident: Incident) -> Incident:
 
 def downgraded(incident: Incident, level: int) -> Incident:
     """Remove the fields and messages that older releases cannot read from an incident."""
+    incident = structs.replace(incident, first_us=UNSET, previous_us=UNSET)
+    if rules_at(level).records_losses:
+        return incident
     if rules_at(level).tracks_jobs_of_incidents:
         affected = {
             job_id: structs.replace(job, name="", tags={}, losses=0, work="")

@@ -1,9 +1,9 @@
-"""Acknowledges and resolves incidents."""
+"""Acknowledges, snoozes and resolves incidents."""
 
 from __future__ import annotations
 
 from app.writes.gate import Gate
-from engine.state.messages.incidents import AnswerIncident
+from engine.state.messages.incidents import AnswerIncident, SnoozeIncident
 
 
 class IncidentWrites:
@@ -21,4 +21,13 @@ class IncidentWrites:
             Refused: the incident does not exist.
         """
         command = AnswerIncident(id=identity, is_over=is_over, note=note)
+        await self._proposer.propose(command, actor, request_id)
+
+    async def snooze(self, identity: str, duration_us: int, *, actor: str, request_id: str) -> None:
+        """Snooze an incident, or end its snooze if the duration is 0.
+
+        Raises:
+            Refused: the incident does not exist, or is resolved.
+        """
+        command = SnoozeIncident(id=identity, duration_us=duration_us)
         await self._proposer.propose(command, actor, request_id)

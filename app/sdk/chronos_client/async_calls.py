@@ -1817,6 +1817,22 @@ class AsyncImports(AsyncAsking):
 class AsyncIncidents(AsyncAsking):
     """The methods of `client.incidents`."""
 
+    async def snooze(
+        self, incident_id: str, *, duration: str | None = None, idempotency_key: str | None = None
+    ) -> types.Incident:
+        """Hold back an incident's updates, reminders and escalations for a while.
+
+        Args:
+            duration: How long, such as 2h, and at most 30d. 0s ends a snooze.
+        """
+        result: types.Incident = await self._asks(
+            "POST",
+            f"/api/v1/incidents/{incident_id}/snooze",
+            {"duration": duration},
+            key=idempotency_key,
+        )
+        return result
+
     async def list(
         self,
         *,

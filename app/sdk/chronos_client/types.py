@@ -4368,6 +4368,14 @@ class Incident(TypedDict):
     note: str
     recovered: NotRequired[list[str]]
     """The entries of `jobs` that have recovered."""
+    blocked: NotRequired[list[str]]
+    """The entries of `jobs` that missed a run because they depend on another one."""
+    namespace: NotRequired[str]
+    first_at: NotRequired[str]
+    """The time of the earliest work that was lost."""
+    previous_at: NotRequired[str | None]
+    """When the same cause was last seen before. Null if it is new."""
+    snoozed_until: NotRequired[str | None]
     messages: list[SentMessage]
 
 
@@ -8738,6 +8746,8 @@ class Rule(TypedDict):
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     runbook: NotRequired[str]
     """The URL of instructions, to which the alerts link."""
+    incident_per_job: NotRequired[bool]
+    """Give each job its own incident, even if others have its cause."""
     enabled: NotRequired[bool]
     """Whether the alert rule is applied."""
 
@@ -8825,6 +8835,8 @@ class RuleRequest(TypedDict):
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     runbook: NotRequired[str]
     """The URL of instructions, to which the alerts link."""
+    incident_per_job: NotRequired[bool]
+    """Give each job its own incident, even if others have its cause."""
     enabled: NotRequired[bool]
     """Whether the alert rule is applied."""
 
@@ -8868,6 +8880,7 @@ class RuleRequestPatch(TypedDict):
     escalate_to: NotRequired[list[str] | None]
     remind_every: NotRequired[str | None]
     runbook: NotRequired[str | None]
+    incident_per_job: NotRequired[bool | None]
     enabled: NotRequired[bool | None]
 
 

@@ -60,6 +60,8 @@ def incident_changes(event: IncidentChanged, at: Instant) -> list[Values]:
         rows.append(_values(event, "resolved", now.resolved_us))
     elif now.acknowledged_us and not (previous and previous.acknowledged_us):
         rows.append(_values(event, "acknowledged", now.acknowledged_us))
+    elif before and now.snoozed_until_us and now.snoozed_until_us != before.snoozed_until_us:
+        rows.append(_values(event, "snoozed", at))
     return rows
 
 
@@ -67,7 +69,7 @@ def _values(
     event: IncidentChanged, change: str, at: Instant, message: Message | None = None
 ) -> Values:
     incident = event.incident
-    is_answer = change in ("acknowledged", "resolved") and event.by
+    is_answer = change in ("acknowledged", "snoozed", "resolved") and event.by
     return (
         incident.id,
         incident.kind.value,

@@ -322,7 +322,8 @@ INCIDENTS: Final = Table(
         Column(
             "change",
             "VARCHAR",
-            "What happened: opened, reopened, delivered, undelivered, acknowledged or resolved",
+            "What happened: opened, reopened, delivered, undelivered, acknowledged, snoozed or "
+            "resolved",
         ),
         Column("happened_at", "TIMESTAMP", "When it happened, UTC"),
         Column("title", "VARCHAR", "Title of the incident"),

@@ -157,6 +157,9 @@ class RuleSpec(Spec):
         str,
         Field(max_length=500, description="The URL of instructions, to which the alerts link."),
     ] = ""
+    incident_per_job: Annotated[
+        bool, Field(description="Give each job its own incident, even if others have its cause.")
+    ] = False
     enabled: Annotated[bool, Field(description="Whether the alert rule is applied.")] = True
 
     @field_validator("done_by")

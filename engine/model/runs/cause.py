@@ -40,6 +40,11 @@ class Cause(NamedTuple):
         masked = _PROGRAM_NAME.sub("", mask(line[: 4 * CAUSE_CHARS_MAX]))
         return cls(_shortened(masked), _shortened(line))
 
+    @property
+    def is_explained(self) -> bool:
+        """Whether the cause says more than that a program failed."""
+        return not _UNEXPLAINED.match(self.line)
+
 
 def cause_of(result: AttemptResult, method: str) -> Cause:
     """Return the cause of an attempt that did not succeed. `method` is that of its job."""

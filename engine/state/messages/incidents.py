@@ -45,12 +45,35 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `incident:update` in the namespace of the incident's alarm, or of each job."""
-        incident = known.incident(self.id)
-        if incident is not None and not incident.jobs:
-            yield Need("incident:update", incident.namespace)
-        for job in incident.jobs if incident else ():
-            yield from needs_on_job("incident:update", known.job(job))
+        """Require the permission to update the incident."""
+        return _update_needs(known, self.id)
+
+
+class SnoozeIncident(Command, frozen=True, kw_only=True):
+    """Hold back an incident's updates, reminders and escalations. A duration of 0 ends that."""
+
+    ABOUT = "id"
+    LEVEL = 6
+    FEATURE = "snoozing an incident"
+
+    id: str
+    duration_us: int
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        """Require the permission to update the incident."""
+        return _update_needs(known, self.id)
+
+
+def _update_needs(known: StateLookup, identity: str) -> Iterable[Need]:
+    """Require `incident:update` for each job that is still in the incident's namespace."""
+    if (incident := known.incident(identity)) is None:
+        return
+    existing = filter(None, map(known.job, incident.jobs))
+    jobs = [job for job in existing if incident.namespace in ("", job.namespace)]
+    if not jobs:
+        yield Need("incident:update", incident.namespace)
+    for job in jobs:
+        yield from needs_on_job("incident:update", job)
 
 
 class RecordChannelTest(Command, frozen=True, kw_only=True):

@@ -34,7 +34,10 @@ LEVEL_4_FIELDS: Final = {
     "vault": ("session_token",),
 }
 """The fields that nodes below log format level 4 would ignore, by resource kind."""
-LEVEL_6_FIELDS: Final = {"channel": ("subject", "reports_only"), "rule": ("runbook",)}
+LEVEL_6_FIELDS: Final = {
+    "channel": ("subject", "reports_only"),
+    "rule": ("runbook", "incident_per_job"),
+}
 
 
 class Draft(Record, frozen=True, kw_only=True):

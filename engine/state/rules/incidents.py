@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.ids import Instant
 from engine.model.incident import LAST_TEST, AlertKind, Incident
@@ -19,6 +19,7 @@ from engine.state.messages.incidents import (
     IncidentsForgotten,
     RecordChannelTest,
     RecordIncidents,
+    SnoozeIncident,
 )
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
@@ -58,6 +59,7 @@ def _is_outdated(reported: Incident, stored: Incident) -> bool:
 
 
 def _merged(stored: Incident, reported: Incident) -> Incident:
+    reported = structs.replace(reported, snoozed_until_us=stored.snoozed_until_us)
     if reported.openings > stored.openings:
         return reported
     return structs.replace(
@@ -104,9 +106,7 @@ def answer(state: State, command: AnswerIncident, context: Context) -> Decision:
     """Acknowledge or resolve an incident. A repeated acknowledgement changes nothing."""
     incident = state.incidents.get(command.id)
     if incident is None:
-        message = f"there is no incident {command.id}"
-        hint = "it may have expired: incidents are removed 30 days after they are resolved"
-        return Rejected(code="NOT_FOUND", message=message, field="incident", hint=hint)
+        return _not_found(command.id)
     if incident.is_open and (command.is_over or not incident.acknowledged_us):
         changed = structs.replace(
             incident,
@@ -117,6 +117,27 @@ def answer(state: State, command: AnswerIncident, context: Context) -> Decision:
         )
         yield _change(state, context, changed, incident, context.actor)
     return Accepted(value=incident.id)
+
+
+@decides(SnoozeIncident)
+def snooze(state: State, command: SnoozeIncident, context: Context) -> Decision:
+    """Snooze an open incident, or end its snooze."""
+    incident = state.incidents.get(command.id)
+    if incident is None:
+        return _not_found(command.id)
+    if not incident.is_open:
+        message, hint = f"incident {incident.id} is resolved", "it sends no further messages"
+        return Rejected(code="CONFLICT", message=message, field="incident", hint=hint)
+    until_us = context.at + command.duration_us if command.duration_us > 0 else UNSET
+    changed = structs.replace(incident, snoozed_until_us=until_us)
+    yield _change(state, context, changed, incident, context.actor)
+    return Accepted(value=incident.id)
+
+
+def _not_found(identity: str) -> Rejected:
+    message = f"there is no incident {identity}"
+    hint = "it may have expired: incidents are removed 30 days after they are resolved"
+    return Rejected(code="NOT_FOUND", message=message, field="incident", hint=hint)
 
 
 @decides(RecordChannelTest)

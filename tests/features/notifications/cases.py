@@ -4,6 +4,7 @@ from tests.kit.routes.requests import Case
 
 CASES = {
     "read_incident": Case("incidents/$incident"),
+    "snooze_incident": Case("incidents/$new_incident/snooze"),
     "answer_incident": Case("incidents/$new_incident/acknowledge"),
     "list_recipients": Case("rules/-/recipients?job=$job"),
     "test_channel": Case("channels/$resource:channel/-/test"),

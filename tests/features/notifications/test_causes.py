@@ -48,8 +48,7 @@ def test_many_commands_with_one_cause_share_an_incident(is_gradual):
         if is_gradual:
             settle(story)
     settle(story)
-    alone = [f"{name} failed" for name in ("abcdeg" if is_gradual else "g")]
-    assert sorted(open_titles(story)) == ["Several jobs fail with the same cause", *alone]
+    assert open_titles(story) == ["g failed", "a and 5 other jobs failed with the same cause"]
 
 
 def test_an_exit_status_is_no_common_cause():

@@ -91,8 +91,9 @@ def test_each_missed_heartbeat_is_announced_and_resolved_separately():
     assert open_titles(story) == ["slow missed its ping"]
 
 
-def test_two_jobs_with_one_target_are_announced_and_resolved_separately():
+def test_a_rule_can_have_jobs_with_one_cause_announced_and_resolved_separately():
     story = NotifierScenario("a", "b")
+    story.define("rule", "default", incident_per_job=True)
     for name in "ab":
         story.run(name, 503)
         assert settle(story) == OPENED
@@ -366,7 +367,7 @@ def test_a_workflow_in_the_incident_of_its_step_is_not_reported_again(restart):
     assert settle(story) == RESOLVED
     restart(story)
     assert settle(story) == []
-    story.run("pay", 500)  # reopens the incident without the workflow
+    story.run("pay", 500, error="broke")  # reopens the incident without the workflow
     assert settle(story) == OPENED
     restart(story)
     assert (settle(story), story.incident.jobs) == ([], ("job_pay",))
@@ -429,7 +430,7 @@ def test_a_workflow_that_fails_for_another_reason_than_its_step_is_announced():
 
 def test_a_workflow_is_announced_if_its_job_was_already_failing_and_must_recover_too():
     story = running_job("default/pay")
-    story.run("pay", 500)
+    story.run("pay", 500, error="broke")
     assert settle(story) == OPENED
     story.start()
     assert settle(story) == UPDATED

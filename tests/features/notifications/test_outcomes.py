@@ -380,4 +380,4 @@ async def test_a_delivery_that_ends_during_a_round_is_not_repeated(cluster, monk
         await cluster.notifier._round(slow_pool)
     cluster.fail(cluster.fire("b"))
     monkeypatch.setattr(notifier, "plan", deliver_and_plan)
-    assert await cluster.notified() == ["ops: a failed", "ops: b failed"]
+    assert await cluster.notified() == ["ops: a failed", "ops: Jobs that call 127.0.0.1:9 fail"]

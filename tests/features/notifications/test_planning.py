@@ -167,7 +167,7 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     assert story.round(GROUP_WAIT_US) == OPENED
     assert len(story.view.incidents()) == 1
     assert (story.incident.title, story.incident.jobs_total) == (
-        "127.0.0.1:9 is not responding",
+        "Jobs that call 127.0.0.1:9 fail",
         200,
     )
     for name in names[1:]:
@@ -175,19 +175,6 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     assert story.round(10 * SECOND) == []
     story.run(names[0])
     assert story.round() == RESOLVED
-
-
-def test_failing_jobs_of_a_target_are_grouped_above_a_threshold() -> None:
-    story = NotifierScenario(*"abcdefgh")
-    for name in "ab":
-        story.run(name, 500)
-    story.round()
-    assert len(story.view.incidents()) == 2
-    for name in "cdefgh":
-        story.run(name, 500)
-    story.round()
-    assert len(story.view.incidents()) == 3
-    assert story.incident.title == "Jobs that call 127.0.0.1:9 fail"
 
 
 def test_a_flapping_job_is_reported_at_most_twice_in_ten_minutes() -> None:
