@@ -18,7 +18,7 @@ from app.features.notifications.rules import Rule
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
-from engine.model.incident import AlertKind, Incident, NotificationReason
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec

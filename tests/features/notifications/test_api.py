@@ -145,21 +145,40 @@ async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
         assert (await client.post("/api/v1/rules", json=rule)).status_code == status
 
 
-async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_path):
+async def test_a_team_keeps_its_incident_when_its_jobs_are_deleted_or_moved(tmp_path):
     async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         job = {"name": "a", "namespace": "red", "schedule": "@daily"}
         job["webhook"] = {"url": "http://127.0.0.1:9/"}
         created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
+        job["namespace"] = "blue"
+        moved = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
         affected = {
+            moved.json()["data"]["id"]: AffectedJob(fire_us=1, joined_us=1, name="red/b"),
             created.json()["data"]["id"]: AffectedJob(fire_us=1, joined_us=1),
             "job_deleted": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
         }
-        shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, namespace="red")
+        shared = incident(jobs=tuple(affected), jobs_total=3, affected=affected, namespace="red")
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
         red, blue = [await issue_key(client, team, ["operator"], team) for team in ("red", "blue")]
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
         acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
         assert acknowledged.json()["data"]["recovered"] == ["job_deleted"]
+        assert "blue" not in acknowledged.text
+
+
+async def test_an_open_incident_can_be_snoozed_and_woken(door, client):
+    record = RecordIncidents(epoch=door.store.view.epoch, incidents=(incident(),))
+    door.store.apply(record)
+    path = "/api/v1/incidents/inc_1"
+    until = (await client.post(f"{path}/snooze?duration=2h")).json()["data"]["snoozed_until"]
+    door.store.apply(record)  # the leader has not seen the snooze yet
+    assert until
+    assert (await client.get(path)).json()["data"]["snoozed_until"] == until
+    assert not (await client.post(f"{path}/snooze?duration=0s")).json()["data"]["snoozed_until"]
+    for wrong in ("soon", "31d", "-1h", ""):
+        assert (await client.post(f"{path}/snooze?duration={wrong}")).status_code == 400
+    await client.post(f"{path}/resolve")
+    assert (await client.post(f"{path}/snooze")).status_code == 409
 
 
 async def test_an_unsaved_channel_needs_the_permissions_to_save_and_to_test(

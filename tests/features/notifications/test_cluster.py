@@ -39,23 +39,15 @@ def test_an_outage_and_its_recovery_are_each_notified_once(tmp_path: Path) -> No
         later.enter_context(box.open())
         wait_for(lambda: box.mails, what="the next leader sends it")
 
-        def shared_title() -> str:
-            incidents = node.request("GET", "/api/v1/incidents")["incidents"]
-            large = (incident for incident in incidents if incident["jobs_total"] > JOBS // 2)
-            return next(
-                (incident["title"] for incident in large if incident["kind"] == "failed"), ""
-            )
-
-        wait_for(shared_title, what="the jobs share an incident")
-        down = shared_title()
-        assert f"127.0.0.1:{port}" in down
-
         def subjects() -> list[str]:
             return [mail["Subject"] for _, mail in box.mails]
 
-        wait_for(lambda: down in subjects(), what="the shared incident is announced")
+        def about_target(event: str) -> list[str]:
+            titles = (subject for subject in subjects() if f"127.0.0.1:{port}" in subject)
+            return [title for title in titles if title.rpartition(": ")[0] == event]
+
+        wait_for(lambda: about_target(""), what="the shared incident is announced")
         later.callback(Target(port).close)
-        wait_for(lambda: f"Resolved: {down}" in subjects(), what="its end is reported")
-        assert (subjects().count(down), subjects().count(f"Resolved: {down}")) == (1, 1)
-        # The first few jobs may have had their own incidents, and late ones an update.
-        assert len(subjects()) < 20
+        wait_for(lambda: about_target("Resolved"), what="its end is reported")
+        assert (len(about_target("")), len(about_target("Resolved"))) == (1, 1), subjects()
+        assert len(subjects()) < 10  # updates, missed fire times, and the alarm about the node

@@ -478,6 +478,7 @@ def test_another_fan_out_item_of_the_same_run_does_not_resolve_an_incident():
         sent += settle(story)
     assert [name for name, _ in story.log.sent].count("pay") == 3
     assert (sent, story.incident.jobs) == (OPENED, ("job_pay", "job_nightly"))
+    assert not story.incident.recovered_us("job_pay")
     story.start()
     assert settle(story) == RESOLVED
 

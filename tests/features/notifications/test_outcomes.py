@@ -381,3 +381,35 @@ async def test_a_delivery_that_ends_during_a_round_is_not_repeated(cluster, monk
     cluster.fail(cluster.fire("b"))
     monkeypatch.setattr(notifier, "plan", deliver_and_plan)
     assert await cluster.notified() == ["ops: a failed", "ops: Jobs that call 127.0.0.1:9 fail"]
+
+
+async def test_the_jobs_that_miss_a_deadline_share_one_message(cluster):
+    cluster.save("rule/default/default", on=["not_done"], jobs=["*"], done_by="13:00")
+    for name in "abc":
+        Machine.add(cluster, name, None, schedule="@manually")
+    cluster.now = NOW + 3 * HOUR
+    title = "a and 2 other jobs were not done by 13:00"
+    assert await cluster.notified() == [f"ops: {title}"]
+    cluster.now += DAY
+    for name in "abc":
+        assert await cluster.notified() == []
+        cluster.report(cluster.start(cluster.trigger(name)))
+    assert await cluster.notified() == [f"ops: Resolved: {title}"]
+
+
+@pytest.mark.parametrize(("schedule", "expected"), [("0 11 * * *", LATE), ("0 11 20 * *", [])])
+async def test_a_step_has_a_deadline_only_on_the_days_of_its_workflow(cluster, schedule, expected):
+    cluster.save("rule/default/default", on=["not_done"], jobs=["a"], done_by="13:00")
+    cluster.add(None, schedule="@manually")
+    cluster.workflow({"a": {"type": "job", "config": {"job": "a"}}}, name="flow", schedule=schedule)
+    cluster.now = NOW + 3 * HOUR
+    assert await cluster.notified() == expected
+
+
+async def test_incidents_are_recorded_without_a_channel(cluster):
+    cluster.delete("channel/default/ops")
+    cluster.add()
+    for end, state in ((cluster.fail, "open"), (cluster.report, "resolved")):
+        end(cluster.fire())
+        assert await cluster.notified() == []
+        assert [incident.state for incident in cluster.view.incidents()] == [state]

@@ -245,7 +245,8 @@ class Alerting(Check):
         self._parents: dict[str, list[str]] = {}
         """The job of each run, followed by those of its enclosing workflow runs."""
         self._steps = defaultdict[str, set[str]](set)
-        """The jobs that have failed within each workflow."""
+        """The jobs that have failed within each workflow, or have blocked a dependent."""
+        self._ids: dict[str, str] = {}
         self._incidents: dict[tuple[str, int], Incident] = {}
         self._announced = defaultdict[tuple[str, str], set[tuple[str, int]]](set)
 
@@ -270,6 +271,8 @@ class Alerting(Check):
                 self._skip(job, reason, at)
             case ExecutionEnded(status=Status.SKIPPED, execution=run) if run.trigger == "schedule":
                 self._skip(event.job, event.reason, at)
+            case JobCreated(job=job):
+                self._ids[f"{job.namespace}/{job.name}"] = job.id
             case IncidentChanged(incident=incident):
                 before = self._incidents.get((incident.id, incident.openings))
                 self._incidents[incident.id, incident.openings] = incident
@@ -283,13 +286,15 @@ class Alerting(Check):
             self._failing.setdefault(job.id, at)
 
     def _skip(self, job: Job, reason: str, at: Instant) -> None:
+        if reason.startswith("dependencies"):
+            self._steps[job.id].update(self._ids[name] for name in job.spec.depends_on)
         if reason.startswith(("dependencies", "no room")):
             self._skips[job.id] += 1
             if self._skips[job.id] == 3:
                 self._failures[job.id] = job, at
 
     def _note_workflows(self, incident: Incident) -> None:
-        """A workflow that joins the incident of its failed step needs no message of its own."""
+        """A job that joins the incident of its step or upstream needs no message of its own."""
         key = incident.id, incident.openings
         for job in filter(self._steps.__contains__, incident.jobs):
             for namespace in ("default", TEAM):

@@ -7,6 +7,7 @@ from typing import Any
 
 from app.features.canaries.writes import CanaryWrites
 from app.features.heartbeats.writes import PingWrites
+from app.features.notifications.writes import IncidentWrites
 from app.features.pauses.writes import PauseWrites
 from app.features.triggers.writes import EventWrites
 from app.features.workflows.resume import ResumePlanner
@@ -44,7 +45,7 @@ class User(Person):
 
     async def live(self) -> None:
         world = self._world
-        actions = [self._trigger, self._cancel, self._pause_briefly, self._try_canary]
+        actions = [self._trigger, self._cancel, self._pause_briefly, self._try_canary, self._snooze]
         actions += [self._resume_run] * 4 + [self._send_event] * 2 * world.scenario.has_trigger
         await self._trigger()
         while world.hostile:
@@ -90,6 +91,16 @@ class User(Person):
                 pause, actor=self._name, request_id=key
             )
         )
+
+    async def _snooze(self) -> None:
+        rng = self._world.random
+        if incidents := [incident.id for incident in self._view().incidents() if incident.is_open]:
+            snooze = rng.choice(incidents), rng.randint(1, 15) * 1_000_000
+            await self.ask(
+                lambda gate, key: gate.writer(IncidentWrites).snooze(
+                    *snooze, actor=self._name, request_id=key
+                )
+            )
 
     async def _try_canary(self) -> None:
         """Start a canary that calls another endpoint, or promote or roll back the current one."""
