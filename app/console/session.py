@@ -153,7 +153,9 @@ class Console:
         )
 
     def flash(self, text: str, icon: str = ":material/check:") -> None:
-        """Queue a toast message, to be shown after the next rerun."""
+        """Queue a toast message, to be shown after the next rerun. It keeps a queued warning."""
+        if (queued := st.session_state.get(_FLASH)) and queued[1] == ":material/warning:":
+            text, icon = f"{queued[0]}\n\n{text}", queued[1]
         st.session_state[_FLASH] = (text, icon)
 
     def show_flash(self) -> None:

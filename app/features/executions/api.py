@@ -259,7 +259,7 @@ async def _root_run(services: Services, run: str) -> str:
         parent = await run_in_threadpool(run_of, services.history, run)
         if parent is None:
             return run
-        run = parent[0]
+        run = parent.run
     return open_run.root or run
 
 
@@ -268,14 +268,10 @@ async def _step_of(services: Services, execution: ExecutionDetail) -> StepOf | N
     if execution["trigger"] != "workflow":
         return None
     open_one = services.view.execution(execution["id"])
-    if open_one is not None and open_one.part is not None:
-        run, step = open_one.part.run, open_one.part.node
-    else:
-        parent = await run_in_threadpool(run_of, services.history, execution["id"])
-        if parent is None:
-            return None
-        run, step = parent
-    return {"run_id": run, "step": step}
+    part = (open_one.part if open_one else None) or await run_in_threadpool(
+        run_of, services.history, execution["id"]
+    )
+    return {"run_id": part.run, "step": part.node} if part else None
 
 
 def request_differences(

@@ -7,7 +7,6 @@ import codecs
 from base64 import b64encode
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
-from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final
 
 from fastapi import Depends, Query
@@ -22,12 +21,12 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import find_execution, page_of_runs
-from app.features.logs.attempt_log import AttemptLog, open_log
+from app.features.logs.attempt_log import POLL_S, AttemptLog, copied_log, open_log
 from app.features.logs.lines import Pattern, select_lines
-from app.features.logs.new_lines import LogComparison
+from app.features.logs.new_lines import find_new_lines
 from app.features.logs.schemas import LogBytes, LogLines, LogMatch, LogMatches, NewLines, Output
 from engine.core.clock import SECOND_US
-from engine.logs.store import COMPARED_RUNS, LogId
+from engine.logs.store import LogId
 
 if TYPE_CHECKING:
     from app.features.executions.schemas import ExecutionDetail
@@ -40,10 +39,7 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-POLL_S: Final = 0.1
 RECHECK_US: Final = 2 * SECOND_US
-COPY_WAIT_US: Final = 3 * SECOND_US
-"""How long a request waits for the rest of a log whose attempt has just ended."""
 SEARCH_S: Final = 2.0
 RUN_SEARCH_S: Final = 20.0
 RANGE_BYTES_MAX: Final = 4 << 20
@@ -56,21 +52,6 @@ Attempt = Annotated[
 ]
 Wait = Annotated[str, Query(description="How long to wait for more output, at most 10m.")]
 _PATTERN: Final = "A regular expression (RE2). Begin it with `(?i)` to ignore case."
-
-
-@asynccontextmanager
-async def _copied_log(
-    services: Services, execution_id: str, attempt: int | None
-) -> AsyncIterator[tuple[ExecutionDetail, AttemptLog]]:
-    """Provide a run and its log, after a short wait if the rest of the log is on its way."""
-    run = await find_execution(services, execution_id)
-    until_us = services.clock.monotonic_us() + COPY_WAIT_US
-    while True:
-        async with open_log(services, run, attempt) as log:
-            if log.status["state"] != "copying" or services.clock.monotonic_us() >= until_us:
-                yield run, log
-                return
-        await asyncio.sleep(POLL_S)
 
 
 @router.get("/executions/{execution_id}/logs", responses=errors(400, 404))
@@ -93,7 +74,7 @@ async def read_log_lines(
     if not start:
         raise invalid("start", "must not be 0", "lines count from 1, or from -1 at the end")
     search = await run_in_threadpool(Pattern, pattern) if pattern else None
-    async with _copied_log(services_of(request), execution_id, attempt) as (_, (reader, status)):
+    async with copied_log(services_of(request), execution_id, attempt) as (_, (reader, status)):
         count = await run_in_threadpool(lambda: reader.line_count)
         first = start if start > 0 else max(1, count + start + 1)
         lines, following = await run_in_threadpool(
@@ -152,7 +133,7 @@ async def read_log_bytes(
 async def download_log(request: Request, execution_id: str, attempt: Attempt = None) -> Response:
     """Download an attempt's whole log as plain text. A last line says if a part is missing."""
     stack = AsyncExitStack()
-    opened = _copied_log(services_of(request), execution_id, attempt)
+    opened = copied_log(services_of(request), execution_id, attempt)
     _, (reader, status) = await stack.enter_async_context(opened)
     notice = [f"\n[{status['notice']}]\n".encode()] if status["notice"] else []
     name = f"{execution_id}-attempt-{status['attempt']}.log"
@@ -210,38 +191,7 @@ async def read_new_lines(
 
     Lines that differ only in times, numbers, paths and IDs count as equal.
     """
-    services, comparison = services_of(request), LogComparison()
-    async with _copied_log(services, execution_id, attempt) as (run, (reader, status)):
-        ended = run["completed_at"]
-        successes, _, _ = await run_in_threadpool(
-            partial(
-                services.queries.executions,
-                job_id=run["job_id"],
-                status="success",
-                until_us=instant(ended, "completed_at") if ended else None,
-                limit=COMPARED_RUNS,
-            )
-        )
-        compared = []
-        for success in successes:
-            detail = await find_execution(services, success["id"])
-            if detail["attempts_detail"]:  # it was neither marked as done nor imported
-                async with open_log(services, detail, None) as usual:
-                    comparison.is_partial |= bool(usual.status["notice"])
-                    await run_in_threadpool(comparison.learn, usual.reader)
-                compared.append(success["id"])
-        lines, total = (
-            await run_in_threadpool(comparison.new_lines, reader) if compared else ([], 0)
-        )
-    return answer(
-        {
-            **status,
-            "compared_with": compared,
-            "lines": lines,
-            "total": total,
-            "is_partial": comparison.is_partial,
-        }
-    )
+    return answer(await find_new_lines(services_of(request), execution_id, attempt))
 
 
 @router.get("/jobs/{ref:jobref}/logs", responses=errors(400, 404))

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import not_found
+from app.features.executions.queries import find_execution
 from app.features.executions.schemas import AttemptDetail, ExecutionDetail
 from app.features.logs.copier import LogCopier
 from app.features.logs.schemas import LogState, LogStatus
@@ -29,6 +30,9 @@ if TYPE_CHECKING:
 
 COPYING_US: Final = MINUTE_US
 """How long after its attempt's end, or its latest piece, the rest of a log is still expected."""
+POLL_S: Final = 0.1
+COPY_WAIT_US: Final = 3 * SECOND_US
+"""How long a request waits for the rest of a log whose attempt has just ended."""
 FETCH_S: Final = 10.0
 _NOTICES: Final = {
     "copying": "the rest of the log is still being copied from the machine that ran it",
@@ -84,6 +88,21 @@ async def open_log(
             "size_bytes": reader.size,
         }
         yield AttemptLog(reader, status)
+
+
+@asynccontextmanager
+async def copied_log(
+    services: Services, execution_id: str, attempt: int | None
+) -> AsyncIterator[tuple[ExecutionDetail, AttemptLog]]:
+    """Provide a run and its log, after a short wait if the rest of the log is on its way."""
+    run = await find_execution(services, execution_id)
+    until_us = services.clock.monotonic_us() + COPY_WAIT_US
+    while True:
+        async with open_log(services, run, attempt) as log:
+            if log.status["state"] != "copying" or services.clock.monotonic_us() >= until_us:
+                yield run, log
+                return
+        await asyncio.sleep(POLL_S)
 
 
 async def _find(

@@ -5,12 +5,20 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
+from starlette.concurrency import run_in_threadpool
+
+from app.api.deps import instant
+from app.features.executions.queries import find_execution
+from app.features.logs.attempt_log import copied_log, open_log
 from app.features.logs.lines import line_document
-from app.features.logs.schemas import NewLine
+from app.features.logs.schemas import NewLine, NewLines
+from app.node.services import Services
 from engine.logs.frames import Stream
 from engine.logs.reader import Line, LogReader
+from engine.logs.store import COMPARED_RUNS
 from engine.model.runs.error_lines import signature
 from engine.model.runs.log_text import plain_line
 
@@ -24,6 +32,42 @@ LINE_BYTES_MAX: Final = 500
 _HEX_DIGITS: Final = b"0123456789abcdef"
 _CODE: Final = re.compile(rb"(?:[A-Za-z]+[ =:]+)?[\w.-]*\d")
 """A status code with its label, or a host, which masking has left in a line."""
+
+
+async def find_new_lines(
+    services: Services, execution_id: str, attempt: int | None = None
+) -> NewLines:
+    """Return the lines of an attempt's log that the successful runs before it did not have."""
+    comparison = LogComparison()
+    async with copied_log(services, execution_id, attempt) as (run, (reader, status)):
+        ended = run["completed_at"]
+        successes, _, _ = await run_in_threadpool(
+            partial(
+                services.queries.executions,
+                job_id=run["job_id"],
+                status="success",
+                until_us=instant(ended, "completed_at") if ended else None,
+                limit=COMPARED_RUNS,
+            )
+        )
+        compared = []
+        for success in successes:
+            detail = await find_execution(services, success["id"])
+            if detail["attempts_detail"]:  # it was neither marked as done nor imported
+                async with open_log(services, detail, None) as usual:
+                    comparison.is_partial |= bool(usual.status["notice"])
+                    await run_in_threadpool(comparison.learn, usual.reader)
+                compared.append(success["id"])
+        lines, total = (
+            await run_in_threadpool(comparison.new_lines, reader) if compared else ([], 0)
+        )
+    return {
+        **status,
+        "compared_with": compared,
+        "lines": lines,
+        "total": total,
+        "is_partial": comparison.is_partial,
+    }
 
 
 class LogComparison:

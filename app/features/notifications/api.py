@@ -17,9 +17,10 @@ from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.alerts import job_in
+from app.features.notifications.rendering import incident_document
 from app.features.notifications.schemas import Incident as IncidentShape
 from app.features.notifications.schemas import Incidents, Sent, SentMessage, UnsavedChannel
-from app.features.notifications.sending import Sender, Undelivered, incident_document
+from app.features.notifications.sending import Sender, Undelivered
 from app.features.notifications.unsaved_channel import UnsavedChannelSender
 from app.features.notifications.wiring import sender
 from app.features.notifications.writes import IncidentWrites

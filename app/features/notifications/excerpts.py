@@ -1,16 +1,14 @@
-"""Prepares the output of a run for a notification."""
+"""Prepares the output, command and URL of a run for a notification."""
 
 from __future__ import annotations
 
 import re
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
-from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.history.queries.history import Queries
-from engine.history.readable import Readable
-from engine.model.jobs.job import Document
-from engine.state.view import View
+from engine.model.credentials.recognition import looks_generated, may_name_credential
+from engine.model.credentials.redaction import HIDDEN
 
 HISTORY_WAIT_S: Final = 2.0
 LINES_MAX: Final = 20
@@ -19,23 +17,55 @@ BYTES_MAX: Final = 1_500
 TRUNCATED: Final = "… (truncated)"
 _RECORDED_BYTES: Final = WorkerLimits().response_bytes_max
 _UNPRINTABLE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+_WORD: Final = re.compile(r"[\w+%-]+")
+_LOGIN: Final = re.compile(
+    r"\s-[pPwk]\s*[^\s/-]|\s(?:-u|--user)[ =]?\S+:|[:/][^\s:/]+@|sshpass|redis-cli|\blogin\b"
+)
+"""Matches the usual ways to give a program a password without calling it one."""
+LINE_MAX: Final = 300
 
 
-def recorded_output(history: Readable, view: View, run: ExecutionId) -> str:
-    """Return the output or HTTP response of a run's last attempt. Blocks.
+def shown_command(command: str) -> str:
+    """Return the start of a command, or only its program if that part may have a credential."""
+    start = one_line(command, 2 * LINE_MAX)
+    words = _WORD.findall(start)
+    if _LOGIN.search(start) or any(
+        may_name_credential(word) or looks_generated(word) for word in words
+    ):
+        program = re.match(r"[\w./-]+ ", start)
+        return f"{program[0] if program else ''}… (hidden, because it may contain a credential)"
+    return one_line(command)
 
-    It is read from the history so that the replicated state holds no output. The end of a long
-    response is not recorded, so only its first lines are returned.
+
+def shown_url(url: str) -> str:
+    """Mask the tokens in a redacted URL that have no name, as in the path of a chat's webhook.
+
+    >>> shown_url("https://hooks.example.com/services/x8Kq2LmP0aZ?day=2027-03-12")
+    'https://hooks.example.com/services/***?day=2027-03-12'
     """
-    history.wait_for(view.applied_index, HISTORY_WAIT_S)
-    attempts = Queries(history).attempts(run)
+    *server, path = url.replace("%2A", "*").split("/", 3)
+    path = _WORD.sub(lambda word: HIDDEN if looks_generated(word[0]) else word[0], path)
+    return one_line("/".join((*server, path)))
+
+
+def one_line(text: str, length_max: int = LINE_MAX) -> str:
+    """Return the start of a text as one printable line."""
+    line = " ".join(printable(text).split())
+    return line if len(line) <= length_max else f"{line[:length_max]}…"
+
+
+def recorded_output(attempts: Sequence[Mapping[str, Any]]) -> str:
+    """Return the output or HTTP response of a run's last attempt.
+
+    The end of a long response is not recorded, so only its first lines are returned.
+    """
     if not attempts:
         return ""
     response = str(attempts[-1]["response"] or "")
     return _first_lines(response) if _may_be_truncated(attempts[-1], response) else response
 
 
-def _may_be_truncated(attempt: Document, response: str) -> bool:
+def _may_be_truncated(attempt: Mapping[str, Any], response: str) -> bool:
     """Return whether an attempt's HTTP response reaches the size limit for recording."""
     details = (step["detail"] for step in attempt["steps"])
     sizes = [detail.get("bytes", 0) for detail in details if "http" in detail]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+import shlex
 from collections.abc import Collection
-from typing import Final
+from typing import Final, NamedTuple
 
 from app.features.notifications.excerpts import HISTORY_WAIT_S
 from engine.core.clock import DAY_US
-from engine.core.ids import JobId
+from engine.core.ids import Instant, JobId
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable
 from engine.scheduler.run_values import local_date
@@ -16,26 +16,37 @@ from engine.state.view import View
 from engine.timing.zones import find_zone
 
 DAYS: Final = 30
-DATES_SHOWN: Final = 7
 WORK_MAX: Final = 10_000
 
 
-def outstanding_lines(history: Readable, view: View, job_ids: Collection[JobId]) -> list[str]:
-    """Return a line for each of some jobs that has recent work to repair. Blocks."""
-    jobs = {job.id: job for job in map(view.job, job_ids) if job and not job.spec.runs_elsewhere}
+class OutstandingWork(NamedTuple):
+    """The jobs that lack work, its local dates or ranges of dates, and the command to repair it."""
+
+    jobs: tuple[JobId, ...] = ()
+    days: tuple[str, ...] = ()
+    command: str = ""
+
+
+def outstanding_work(
+    history: Readable, view: View, job_ids: Collection[JobId], opened_us: Instant
+) -> OutstandingWork:
+    """Return the work that some jobs lack, from `DAYS` before their incident opened. Blocks."""
+    jobs = {job.id: job for job in map(view.job, job_ids) if job}
     history.wait_for(view.applied_index, HISTORY_WAIT_S)
-    periods = dict.fromkeys(jobs, (view.now_us - DAYS * DAY_US, view.now_us + 1))
-    dates = defaultdict[JobId, dict[str, None]](dict)
-    for work in read_work(history, periods, outstanding=True, most=WORK_MAX):
-        zone = find_zone(jobs[work.job_id].spec.timezone)
-        first, last = local_date(zone, work.fire_us), local_date(zone, work.last_us)
-        dates[work.job_id][first if first == last else f"{first} to {last}"] = None
-    return [
-        _line(f"{jobs[key].namespace}/{jobs[key].name}", [*days]) for key, days in dates.items()
-    ]
-
-
-def _line(job: str, dates: list[str]) -> str:
-    more = f" and {len(dates) - DATES_SHOWN} more days" if len(dates) > DATES_SHOWN else ""
-    command = f"chronosctl repair {job} --since {dates[0].split()[0]}"
-    return f"Still to repair: {', '.join(dates[:DATES_SHOWN])}{more} ({command})"
+    periods = dict.fromkeys(jobs, (opened_us - DAYS * DAY_US, view.now_us + 1))
+    works = read_work(history, periods, outstanding=True, most=WORK_MAX)
+    if not works:
+        return OutstandingWork()
+    spans, names = set(), {}
+    for work in works:
+        job = jobs[work.job_id]
+        zone = find_zone(job.spec.timezone)
+        spans.add((local_date(zone, work.fire_us), local_date(zone, work.last_us)))
+        names[job.id] = f"{job.namespace}/{job.name}"
+    days = [first if first == last else f"{first} to {last}" for first, last in sorted(spans)]
+    if len(works) == WORK_MAX:
+        days.insert(0, "possibly earlier days")
+    # Dependents are named too, because their upstream may have been repaired without them.
+    arguments = shlex.join(sorted(names.values()))
+    command = f"chronosctl repair --since {min(spans)[0]} --downstream {arguments}"
+    return OutstandingWork((*names,), (*days,), command)

@@ -12,6 +12,7 @@ from msgspec import structs
 from app.features.notifications.alerts import (
     Alert,
 )
+from app.features.notifications.on_call_services import takes_only_alerts
 from app.features.notifications.routing import Router
 from app.features.notifications.rules import Rule
 from engine.core.ids import Instant, incident_id
@@ -24,11 +25,10 @@ def success_records(
 ) -> Iterator[Incident]:
     """Yield a resolved incident with the messages for each success that an alert rule reports."""
     router = Router(view, [rule for rule in rules if not rule.spec.is_quiet(now)], now)
-    # Alertmanager has no messages that are not alerts.
     usable = {
         channel.key
         for channel in view.resources("channel")
-        if not channel.body.get("where", "").startswith("alertmanager+")
+        if not takes_only_alerts(channel.body.get("where", ""))
     }
     for alert in alerts:
         assert alert.job is not None

@@ -18,9 +18,7 @@ class UnsavedChannelSender(Sender):
     """Sends to a given address, over the network route that a channel in `namespace` would use."""
 
     def __init__(self, node: NodeContext, namespace: str, address: str):
-        urls = node.config.notifications
-        node_url = node.config.server.http.url()
-        super().__init__(node.view, node.keyring, urls.console_url, urls.api_url, node_url=node_url)
+        super().__init__(node)
         self._route = node.egress.route(namespace)
         self._address = address
 

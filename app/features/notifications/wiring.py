@@ -7,19 +7,18 @@ from dataclasses import dataclass
 from functools import partial
 
 from app.features.notifications.alerts import Alert
-from app.features.notifications.excerpts import recorded_output
 from app.features.notifications.external_heartbeat import ExternalHeartbeat
 from app.features.notifications.fallback import FallbackNotifier
 from app.features.notifications.jobs import notification_protocol
 from app.features.notifications.mentions import MentionNotifier
 from app.features.notifications.notifier import Notifier
-from app.features.notifications.outstanding_work import outstanding_lines
 from app.features.notifications.sending import Sender
-from app.features.tracing.wiring import trace_url
 from app.node.context import NodeContext
+from app.writes.policies import add_warning
 from engine.core.alarms import Alarm
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.recent_failures import recent_failures
+from engine.model.kinds import ValidatedResource
 
 
 @dataclass
@@ -32,6 +31,19 @@ class AlertFeeds:
 
 def setup(node: NodeContext) -> None:
     node.hooks.protocols["notification"] = notification_protocol(node.get(sender))
+    node.hooks.resource_checks.append(_warn_about_channels)
+
+
+async def _warn_about_channels(documents: Sequence[ValidatedResource]) -> None:
+    for channel in (document for document in documents if document.kind == "channel"):
+        from app.features.notifications.on_call_services import on_call_service  # not at start-up
+
+        if (service := on_call_service(channel.secrets["address"])) and not service.key:
+            message = (
+                f"{channel.name}: {channel.body['where']}:// cannot follow an incident. Each "
+                "message opens a new alert, and no recovery is sent, so close the alerts there"
+            )
+            add_warning("channel", (channel.namespace, channel.name), "address", message)
 
 
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
@@ -42,19 +54,7 @@ def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
 
 
 def sender(node: NodeContext) -> Sender:
-    return Sender(
-        node.view,
-        node.keyring,
-        node.config.notifications.console_url,
-        node.config.notifications.api_url,
-        node.replication.queries.last_successes,
-        partial(trace_url, node),
-        output=partial(recorded_output, node.history, node.view),
-        outstanding=partial(outstanding_lines, node.history, node.view),
-        egress=node.egress,
-        clock=node.clock,
-        node_url=node.config.server.http.url(),
-    )
+    return Sender(node)
 
 
 def alert_feeds(_node: NodeContext) -> AlertFeeds:

@@ -24,11 +24,12 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.target_document import report_document
 from engine.model.runs.attempt_trace import attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import AttemptReport
 
 THREADS_MAX: Final = 16
 """Number of attempts that can wait for the reporter, each within its own timeout."""
-RunReportJob = Callable[[Request, Instant], str]
-"""Generates and sends the report of an attempt that started at a time; returns its response."""
+RunReportJob = Callable[[Request, Instant], tuple[str, str]]
+"""Generates and sends the report of an attempt; returns its response and any warning."""
 
 
 class ReportDispatcher:
@@ -74,10 +75,10 @@ class ReportDispatcher:
         self._pool.shutdown(wait=False, cancel_futures=True)
 
     def _run_attempt(self, request: Request, started_us: Instant) -> None:
-        outcome, error, response = AttemptOutcome.SUCCESS, "", ""
+        outcome, error, response, warning = AttemptOutcome.SUCCESS, "", "", ""
         retry_after_us: int | None = 0
         try:
-            response = self._run(request, started_us)
+            response, warning = self._run(request, started_us)
         except Undelivered as failure:
             outcome, error = AttemptOutcome.FAILED, str(failure)
             retry_after_us = None if failure.is_final else failure.retry_after_us
@@ -89,6 +90,8 @@ class ReportDispatcher:
             outcome, error = AttemptOutcome.FAILED, str(failure)
         ended_us = self._clock.now_us()
         result = _result(request, outcome, started_us, ended_us, error, response)
+        if warning:
+            result = msgspec.structs.replace(result, report=AttemptReport().with_warnings(warning))
         self._ended.append(msgspec.structs.replace(result, retry_after_us=retry_after_us))
         self._reactor.wake()
 

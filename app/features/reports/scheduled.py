@@ -95,8 +95,8 @@ def parameters_of(
     )
 
 
-def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> str:
-    """Generate and send a run's report, and return the response to store.
+def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> tuple[str, str]:
+    """Generate and send a run's report. Return the response to store, and a warning or "".
 
     Raises:
         ChronosError: the report cannot be generated, or was not delivered.
@@ -129,6 +129,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             raise
         raise ChronosError(f"a query failed; generate {order.kind} on demand to see why") from None
     is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
+    warning = ""
     if is_sent:
         rendered = node.get(reporter).draw(report, order.format, seconds_max=seconds_left())
         file = Attachment(
@@ -136,7 +137,12 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             rendered.media,
             rendered.data,
         )
-        node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+        try:
+            node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+        except Undelivered as error:
+            if not (error.is_partial and error.is_final):
+                raise
+            warning = str(error)
     summary = report.summary[:SUMMARY_MAX]
     record = ReportRecord(
         kind=order.kind,
@@ -147,7 +153,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
         scope=order.scope,
         sealed_summary="" if is_shareable else _seal(node.keyring, summary),
     )
-    return msgspec.json.encode(record).decode()
+    return msgspec.json.encode(record).decode(), warning
 
 
 def _seal(keyring: Keyring, summary: str) -> str:

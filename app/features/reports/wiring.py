@@ -23,7 +23,7 @@ def reporter(node: NodeContext) -> Reporter:
     return Reporter(node.export_dir)
 
 
-def _run_report_job(node: NodeContext, request: Request, started_us: Instant) -> str:
+def _run_report_job(node: NodeContext, request: Request, started_us: Instant) -> tuple[str, str]:
     from app.features.reports.scheduled import run_report_job  # not at start-up
 
     return run_report_job(node, request, started_us)

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
+from engine.model.runs.execution import Part
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import unavailable
 
@@ -53,14 +54,15 @@ def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:
     return [PastStep(*row) for row in rows]
 
 
-def run_of(history: Readable, execution_id: ExecutionId) -> tuple[ExecutionId, str] | None:
+def run_of(history: Readable, execution_id: ExecutionId) -> Part | None:
     """Return the workflow run and step that a run belonged to, or None if it was no step."""
     with history.cursor() as db:
         row = db.execute(
-            "SELECT run_id, step FROM workflow_steps WHERE execution_id = $id LIMIT 1",
+            "SELECT run_id, step, coalesce(item, -1) FROM workflow_steps "
+            "WHERE execution_id = $id LIMIT 1",
             {"id": execution_id},
         ).fetchone()
-    return (row[0], row[1]) if row else None
+    return Part(*row) if row else None
 
 
 def usual_steps_ms(history: Readable, workflow: JobId) -> dict[str, float]:

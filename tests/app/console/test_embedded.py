@@ -129,6 +129,6 @@ def test_a_notification_has_the_masked_output_and_links_to_the_console(tmp_path,
     finally:
         node.stop()
     (mail,) = (mail for _, mail in box.mails if mail["Subject"] == "a failed")
-    text = mail.get_payload(decode=True).decode()
+    text = mail.get_payload(0).get_payload(decode=True).decode()
     assert "http://console.test:8501/execution?id=" in text
     assert text.rstrip().endswith("disk full, token ***")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import smtplib
 import ssl
 
 import pytest
@@ -9,7 +10,7 @@ from aiosmtpd.smtp import AuthResult
 
 from app.features.notifications.channels.smtp import send
 from app.features.notifications.notifier import attempt_delivery
-from app.features.notifications.sending import Undelivered, using_route
+from app.features.notifications.sending import Attachment, Undelivered, using_route
 from engine.core.clock import SystemClock
 from engine.dispatch.egress import Route
 from engine.dispatch.http.outbound import HttpSettings
@@ -158,3 +159,38 @@ def test_the_login_is_the_sender_and_its_password_may_be_any_text(untrusted, exc
         with pytest.raises(Undelivered, match="SMTP 535"):
             send(f"smtp://{VALID}:grün@{server}", NOTE)
     assert [mail["From"] for _, mail in box.mails] == [VALID]
+
+
+def test_the_server_has_ten_minutes_to_confirm_an_email(monkeypatch):
+    timeouts, read = [], smtplib.SMTP.getreply
+
+    def getreply(client):
+        timeouts.append(client.sock.gettimeout())
+        return read(client)
+
+    monkeypatch.setattr(smtplib.SMTP, "getreply", getreply)
+    with mailbox() as box:
+        deliver(box, (VALID,), new_message())
+    *_, confirmation, farewell = timeouts
+    assert (confirmation, farewell) == (600, 15)
+
+
+def test_text_and_html_are_alternatives_in_seven_bits():
+    with mailbox() as box:
+        send(
+            f"smtp://127.0.0.1:{box.port}?to={VALID}", NOTE._replace(text="größe", html="<p>größe")
+        )
+    assert box.contents[0].isascii()
+    ((_, mail),) = box.mails
+    assert mail.get_content_type() == "multipart/alternative"
+    texts = [part.get_payload(decode=True).decode().strip() for part in mail.get_payload()]
+    assert texts == ["größe", "<p>größe"]
+
+
+def test_an_email_that_is_too_large_is_sent_without_its_attachment():
+    note = NOTE._replace(attachments=(Attachment("a.pdf", "application/pdf", bytes(9_000)),))
+    with mailbox(data_size_limit=5_000) as box, pytest.raises(Undelivered, match="552") as caught:
+        send(f"smtp://127.0.0.1:{box.port}?to={VALID}", note)
+    assert (caught.value.is_partial, caught.value.is_final) == (True, True)
+    ((_, mail),) = box.mails
+    assert "refused the attachment" in mail.get_payload()

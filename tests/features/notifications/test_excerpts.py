@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from app.features.notifications.excerpts import output_tail, recorded_output
+from app.features.notifications.excerpts import output_tail, recorded_output, shown_command
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs
@@ -33,5 +33,38 @@ async def test_a_truncated_response_is_shown_from_its_beginning(tmp_path, lines,
         door.begin("exe_1")
         door.store.apply(RecordExecutions(results=(result,)))
         assert door.history.wait_for(door.store.index, 60)
-        excerpt = output_tail(recorded_output(door.history, door.store.view, "exe_1")).split("\n")
+        excerpt = output_tail(recorded_output(door.services.queries.attempts("exe_1"))).split("\n")
     assert (excerpt[0], excerpt[-1]) == (first, last)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "mysqldump -pcanary shop",
+        "PGPASSWORD=canary pg_dump",
+        "load --api-key canary",
+        "curl -u ann:canary localhost",
+        "curl -H 'Authorization: Bearer canary' localhost",
+        "curl https://ping.test/canary8Kq2LmP0",
+        "psql postgres://ann:canary@db/shop",
+        "sqlplus ann/canary@db",
+        "echo canary | load --password-stdin",
+        "redis-cli -a canary save",
+        "DB_PASS=canary load",
+        "MYSQL_PWD=canary load",
+    ],
+)
+def test_a_credential_in_a_command_is_hidden(command):
+    assert "canary" not in shown_command(command)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "cd / && run-parts --report /etc/cron.daily",
+        "mkdir -p /srv/a; python3 -u load.py 2027-03-12",
+        "rsync -a /srv ann@web1:/srv",
+    ],
+)
+def test_an_ordinary_command_is_shown(command):
+    assert shown_command(command) == command

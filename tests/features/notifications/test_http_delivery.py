@@ -10,7 +10,7 @@ from msgspec import structs
 from app.features.notifications.delivery_alarms import ALARM_WINDOW_US, delivery_alarms
 from app.features.notifications.http_delivery import REDIRECTS_MAX, post
 from app.features.notifications.notifier import attempt_delivery
-from app.features.notifications.sending import Sender, Undelivered, backend_for
+from app.features.notifications.sending import Undelivered, backend_for
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
@@ -105,7 +105,8 @@ async def test_retry_after_delays_all_messages_of_the_channel(tmp_path):
         return attempt_delivery(sender.send, clock, record, message)
 
     async with open_door(tmp_path) as (door, client):
-        sender = Sender(door.store.view, door.services.context.keyring, clock=clock)
+        sender = door.sender
+        sender._clock = clock
         with receiver((429, {"Retry-After": "60"}, b""), 410) as (host, received):
             channel = {"name": "ops", "address": f"slack+http://{host}/hook"}
             await client.post("/api/v1/channels", json=channel)

@@ -7,7 +7,6 @@ import pytest
 
 from app.features.notifications import notifier
 from app.features.notifications.notifier import Notifier
-from app.features.notifications.sending import Sender
 from engine.core.clock import SystemClock
 from engine.history.queries.recent_failures import recent_failures
 from engine.model.runs.context import first_context
@@ -293,8 +292,7 @@ async def test_each_success_is_sent_once_and_pages_nobody(cluster):
         cluster.report(cluster.fire())
     cluster.mark_done(NOW - HOUR)
     assert len(await cluster.notified()) == 2
-    note = Sender(cluster.view, None, output=lambda _: "42 rows").note(*cluster.messages[0])
-    assert (note.title, note.output, note.is_about_incident) == ("a succeeded", "42 rows", False)
+    assert cluster.messages[0][0].title == "a succeeded"
     cluster.restart(cluster.committed)
     assert await cluster.notified() == []
 

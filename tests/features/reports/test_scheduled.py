@@ -199,3 +199,14 @@ async def test_a_week_has_whole_days_across_a_clock_change(door):
     assert [*map(rfc3339, (week.previous_us, week.since_us, week.until_us))] == [
         *("2027-03-14T23:00:00Z", "2027-03-21T23:00:00Z", "2027-03-28T22:00:00Z")
     ]
+
+
+@pytest.mark.slow
+async def test_a_report_that_reaches_only_some_recipients_succeeds_with_a_warning(node):
+    with mailbox() as box:
+        box.replies = {"gone@example.com": "550 no such user"}
+        address = f"smtp://127.0.0.1:{box.port}?to=boss@example.com,gone@example.com"
+        await node.post("channels", {"name": "boss", "address": address, "reports_only": True})
+        result = await node.run({"kind": "failures", "channel": "boss", "format": "csv"})
+    assert (result.outcome, len(box.mails)) == (AttemptOutcome.SUCCESS, 1)
+    assert result.report.warnings == ("SMTP 550: no such user (not sent to gone@example.com)",)

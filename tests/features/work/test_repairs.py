@@ -2,7 +2,6 @@
 
 import pytest
 
-from engine.model.incident import AlertKind, Incident, NotificationReason
 from engine.state.messages.executions import CancelExecution
 
 NIGHT = ["extract/11", "load/11", "report/11"]
@@ -231,25 +230,6 @@ async def test_too_much_work_is_refused(pipeline, since, limit):
     await pipeline.add("tick", "* * * * * *")
     request = {"jobs": ["tick"], "since": since, "which": "incomplete"}
     assert limit in str(await pipeline.call("repairs", request, status=400))
-
-
-async def test_a_recovery_message_names_the_days_that_remain(broken):
-    broken.run_until("13 09:00")
-    await broken.repair("extract", until="2027-03-12")
-    incident = Incident(
-        id="inc_1",
-        key="failed",
-        kind=AlertKind.FAILED,
-        title="extract failed",
-        cause="",
-        opened_us=1,
-        last_us=1,
-        resolved_us=2,
-        jobs=(broken.view.job("default/extract").id,),
-        jobs_total=1,
-    )
-    message = incident.message("channel/default/mail", NotificationReason.RESOLVED, 2)
-    assert "Still to repair: 2027-03-12 (" in broken.door.sender.note(incident, message).text
 
 
 async def test_failed_manual_attempts_add_no_work(broken):

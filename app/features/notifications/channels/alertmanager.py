@@ -14,9 +14,13 @@ from urllib.parse import urlencode
 import msgspec
 
 from app.features.notifications.http_delivery import post, request
-from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
+from app.features.notifications.sending import (
+    CHANNEL_BACKENDS,
+    NotificationContent,
+    Operation,
+    Undelivered,
+)
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
-from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
 
 ALERT_LIFETIME_US: Final = 86_400 * SECOND_US
@@ -37,7 +41,7 @@ def send(address: str, note: NotificationContent) -> None:
     """Raise or resolve an alert in Alertmanager."""
     if note.is_about_incident:
         send_incidents(address, [note])
-    elif note.news is NotificationReason.RESOLVED:
+    elif note.operation is Operation.NOTICE:
         raise Undelivered(
             "Alertmanager accepts only incidents and urgent notifications; use another channel",
             is_final=True,
@@ -96,12 +100,14 @@ def _labels(note: NotificationContent) -> _Labels:
 
 def _alert(note: NotificationContent, labels: _Labels) -> Document:
     annotations = {"summary": note.title, "description": note.text}
+    if runbooks := note.document.get("runbooks"):
+        annotations["runbook_url"] = runbooks[0]
     return {"labels": labels, "annotations": annotations, "generatorURL": note.link}
 
 
 def _period(note: NotificationContent) -> Document:
     incident, now = note.document, SystemClock().now_us()
-    if note.news is NotificationReason.RESOLVED:
+    if note.operation in (Operation.RESOLVE, Operation.TEST):
         ends = incident["resolved_at"] or rfc3339(now)  # it may have been reopened since
     else:
         ends = rfc3339(now + ALERT_LIFETIME_US)

@@ -7,18 +7,21 @@ takes seconds.
 from __future__ import annotations
 
 import logging
+import re
 import subprocess
 import sys
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from app.features.notifications.http_delivery import error_for_status
 from app.features.notifications.markup import break_mentions_and_links, escape_markdown
+from app.features.notifications.on_call_services import on_call_service
 from app.features.notifications.sending import (
     CHANNEL_BACKENDS,
     NotificationContent,
+    Operation,
     Undelivered,
     current_route,
 )
@@ -31,6 +34,12 @@ from engine.model.incident import NotificationReason
 TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
 """Services that render Markdown although Apprise passes plain text to them unescaped."""
+ALERT_APIS: Final = {
+    ("opsgenie", "us"): "https://api.opsgenie.com/v2/alerts",
+    ("opsgenie", "eu"): "https://api.eu.opsgenie.com/v2/alerts",
+    ("jira", "us"): "https://api.atlassian.com/jsm/ops/integration/v2/alerts",
+    ("jira", "eu"): "https://api.atlassian.com/jsm/ops/integration/v2/alerts",
+}
 UNDELIVERED: Final = 3
 """Exit status of the Apprise process after it has written an `_AppriseFailure`."""
 _UNKNOWN_ADDRESS: Final = "Apprise does not recognize this address"
@@ -73,10 +82,33 @@ def send(address: str, note: NotificationContent) -> None:
     """Send one notification through an Apprise subprocess."""
     if missing_extra := lacks("notify"):
         raise Undelivered(missing_extra)
-    kind = "success" if note.news is NotificationReason.RESOLVED else "failure"
-    order = _AppriseRequest(
-        address, kind=kind, route=current_route(), **escaped_message(address, note)
-    )
+    for url, kind in _calls(address, note):
+        _run(_AppriseRequest(url, kind=kind, route=current_route(), **escaped_message(url, note)))
+
+
+def _calls(address: str, note: NotificationContent) -> list[tuple[str, str]]:
+    """Return the addresses and Apprise's message types that carry out a notification."""
+    service = on_call_service(address)
+    if service is None:
+        return [(address, "success" if note.news is NotificationReason.RESOLVED else "failure")]
+    closing = []
+    if service.key:  # of two parameters with one name, Apprise uses the last
+        address = f"{address.strip()}{'&' if '?' in address else '?'}{service.key}={note.thread}"
+        closing = [(f"{address}&{service.closing}", "success")]
+    match note.operation:
+        case Operation.OPEN | Operation.UPDATE:
+            return [(address, "failure")]
+        case Operation.RESOLVE:
+            return closing
+        case Operation.TEST:
+            return [(address, "failure"), *closing]
+    if service.takes_notices or re.search(r"[?&]action=(trigger|new)", address):
+        return [(address, "info")]
+    reason = "this service accepts only incidents and urgent notifications; use another channel"
+    raise Undelivered(reason, is_final=True)
+
+
+def _run(order: _AppriseRequest) -> None:
     payload = msgspec.json.encode(order, enc_hook=str).decode()
     command = program(__name__)
     try:
@@ -128,6 +160,8 @@ def _notify(order: _AppriseRequest) -> str:
     service = apprise.Apprise()
     if not service.add(order.address):
         return _UNKNOWN_ADDRESS
+    if order.kind == "success" and order.address.lower().startswith(("opsgenie:", "jira:")):
+        return _close_by_alias(service[0], order.body)
     errors = ["the service did not accept the message"]
     is_sent = service.notify(
         title=order.title,
@@ -138,6 +172,24 @@ def _notify(order: _AppriseRequest) -> str:
         log_level=logging.WARNING,
     )
     return "" if is_sent else errors[-1]
+
+
+def _close_by_alias(plugin: Any, note: str) -> str:
+    """Close an alert in Opsgenie or Jira. Apprise closes only those that its own process opened."""
+    import requests
+
+    response = requests.post(
+        f"{ALERT_APIS[plugin.secure_protocol, plugin.region_name]}/{plugin.alias}/close",
+        params={"identifierType": "alias"},
+        json={"source": "Chronos", "note": note[: plugin.body_maxlen]},
+        headers={"Authorization": f"GenieKey {plugin.apikey}"},
+        timeout=plugin.request_timeout,
+        verify=plugin.verify_certificate,
+        allow_redirects=False,
+    )
+    return (
+        "" if response.status_code < 300 else f"HTTP {response.status_code} when closing the alert"
+    )
 
 
 if __name__ == "__main__":

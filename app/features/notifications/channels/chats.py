@@ -88,6 +88,8 @@ def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
 
 
 def _discord(url: str, note: NotificationContent) -> tuple[str, Document]:
+    room = TEXT_MAX - 2 * len(note.title) - 5  # the ellipsis shows that a command is incomplete
+    note = _shortened(note, lambda cut: len(markup.escape_markdown(cut.summary, cut.links)) <= room)
     title = markup.escape_markdown(" ".join(note.title.split()))
     text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"[:TEXT_MAX]
     if note.output:

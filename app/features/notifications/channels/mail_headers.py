@@ -16,7 +16,7 @@ from textwrap import wrap
 from typing import Final
 from urllib.parse import quote as percent_encoded
 
-POLICY: Final = SMTP.clone(refold_source="none")
+POLICY: Final = SMTP.clone(refold_source="none", cte_type="7bit")
 """Writes raw values as they are. Refolding a value would decode it again."""
 _WIDTH: Final = 60
 """Characters per line, which leaves room for a header's name."""

@@ -10,8 +10,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from app.features.notifications.http_delivery import post
-from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent
-from engine.model.incident import NotificationReason
+from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Operation
 
 HOST: Final = "events.pagerduty.com"
 SUMMARY_MAX: Final = 1_024
@@ -28,17 +27,17 @@ def send(address: str, note: NotificationContent) -> None:
     summary = f"{note.title}: {note.text.partition(chr(10))[0]}"[:SUMMARY_MAX]
     payload = {"summary": summary, "source": "chronos", "custom_details": note.document}
     links = [{"href": note.link, "text": "Chronos"}] if note.link else []
+    links += [{"href": url, "text": "Runbook"} for url in note.document.get("runbooks", ())]
     event = {"routing_key": key, "payload": payload, "links": links}
-    is_resolved = note.news is NotificationReason.RESOLVED
-    if is_resolved and not note.is_about_incident:
+    if note.operation is Operation.NOTICE:
         # PagerDuty accepts and then drops the resolution of an alert that it does not have.
         post(f"{scheme}://{host}/v2/change/enqueue", event)
         return
     alert = {
-        "event_action": "resolve" if is_resolved else "trigger",
+        "event_action": "resolve" if note.operation is Operation.RESOLVE else "trigger",
         "dedup_key": note.thread,
         "payload": payload | {"severity": "error"},
     }
-    if note.is_test:
-        post(f"{scheme}://{host}/v2/enqueue", event | alert | {"event_action": "trigger"})
     post(f"{scheme}://{host}/v2/enqueue", event | alert)
+    if note.operation is Operation.TEST:
+        post(f"{scheme}://{host}/v2/enqueue", event | alert | {"event_action": "resolve"})

@@ -43,6 +43,9 @@ from engine.model.incident import NotificationReason
 from engine.model.kinds.channel import mail_parameter, mail_tls_mode
 
 TIMEOUT_S: Final = 15.0
+CONFIRMATION_TIMEOUT_S: Final = 600.0
+"""The wait for the reply to an email's content (RFC 5321, 4.5.3.2.6). A retry duplicates it."""
+TOO_LARGE: Final = 552
 PORTS: Final = {"smtp": 587, "smtps": 465}
 UNFINISHED_MAX: Final = 10_000
 _SPACE_BETWEEN_ADDRESSES: Final = re.compile(r"(@[\w.-]+) (?=[\w.+-]+@)")
@@ -57,15 +60,17 @@ class _Reply(NamedTuple):
 
     text: str
     is_temporary: bool
+    code: int = 0
 
     @classmethod
     def of(cls, code: int, text: bytes | str) -> _Reply:
         """Convert an error reply. A code from 500 to 599 is permanent (RFC 5321, 4.2.1)."""
         text = text.decode(errors="replace") if isinstance(text, bytes) else text
-        return cls(f"SMTP {code}: {' '.join(text.split())[:200]}", not 500 <= code < 600)
+        return cls(f"SMTP {code}: {' '.join(text.split())[:200]}", not 500 <= code < 600, code)
 
 
 _ACCEPTED: Final = _Reply("", is_temporary=False)
+_WITHOUT_ATTACHMENT: Final = _Reply("SMTP 552: the attachment was refused", is_temporary=False)
 _unfinished: Final[OrderedDict[tuple[str, str], dict[str, _Reply]]] = OrderedDict()
 """The outcomes so far of the emails that will be retried, by channel address and message ID.
 
@@ -89,6 +94,13 @@ class _Smtp(smtplib.SMTP):
         if code not in (250, 251):
             self.refusals[recip] = _Reply.of(code, text)
         return code, text
+
+    def data(self, msg: Any) -> tuple[int, bytes]:
+        assert self.sock is not None
+        self.sock.settimeout(CONFIRMATION_TIMEOUT_S)
+        reply = super().data(msg)
+        self.sock.settimeout(TIMEOUT_S)
+        return reply
 
     def log_in(self, user: str, password: str) -> None:
         """Log in with credentials in UTF-8 (RFC 4616), which `login` would encode as ASCII."""
@@ -135,6 +147,12 @@ def send(address: str, note: NotificationContent) -> None:
     replies = _unfinished.pop((address, note.id), {})
     waiting = [name for name in recipients if name not in replies or replies[name].is_temporary]
     replies |= _transmit(address, mail, sender[1], waiting)
+    too_large = [name for name in waiting if replies[name].code == TOO_LARGE]
+    if too_large and note.attachments:
+        text = f"{note.text}\n\nThe mail server refused the attachment, so it was left out."
+        mail = _build_mail(note._replace(text=text, attachments=()), host, sender, to)
+        for name, reply in _transmit(address, mail, sender[1], too_large).items():
+            replies[name] = _WITHOUT_ATTACHMENT if reply == _ACCEPTED else reply
     failures = {name: reply for name, reply in replies.items() if reply != _ACCEPTED}
     if not failures:
         return
@@ -143,9 +161,8 @@ def send(address: str, note: NotificationContent) -> None:
         _unfinished[address, note.id] = replies
         if len(_unfinished) > UNFINISHED_MAX:
             _unfinished.popitem(last=False)
-    raise Undelivered(
-        _describe(failures), is_final=is_final, is_partial=_ACCEPTED in replies.values()
-    )
+    is_partial = bool({_ACCEPTED, _WITHOUT_ATTACHMENT}.intersection(replies.values()))
+    raise Undelivered(_describe(failures), is_final=is_final, is_partial=is_partial)
 
 
 def _mailboxes(address: str, parameter: str) -> list[tuple[str, str]]:
@@ -175,6 +192,8 @@ def _build_mail(
     mail["Auto-Submitted"] = "auto-generated"
     mail["Importance"] = "normal" if note.news is NotificationReason.RESOLVED else "high"
     mail.set_content(note.text)
+    if note.html:
+        mail.add_alternative(note.html, subtype="html")
     for file in note.attachments:
         main_type, _, subtype = file.media_type.partition("/")
         mail.add_attachment(file.data, maintype=main_type, subtype=subtype)

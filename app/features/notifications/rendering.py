@@ -1,0 +1,315 @@
+"""Renders the messages of incidents, for people and for programs."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from typing import Final, TypeVar
+
+import structlog
+from msgspec import structs
+
+from app.features.notifications.acknowledgement_links import acknowledgement_path
+from app.features.notifications.alerts import job_in
+from app.features.notifications.excerpts import one_line, printable
+from app.features.notifications.grouping import job_name_of
+from app.features.notifications.layout import Layout
+from app.features.notifications.outstanding_work import OutstandingWork, outstanding_work
+from app.features.notifications.routing import runbooks
+from app.features.notifications.rules import rules_of
+from app.features.notifications.run_facts import RunFacts, read_run_facts
+from app.features.notifications.schemas import IncidentSummary
+from app.features.notifications.sending import NotificationContent, console_page_url
+from app.features.tracing.wiring import trace_url
+from app.node.api_services import create_services
+from app.node.context import NodeContext
+from engine.core.clock import rfc3339, to_datetime
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
+from engine.model.jobs.job import Document
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE, SUBJECT_FIELD
+from engine.model.workflows.workflow import workflow_id
+from engine.timing.local_days import wall_at
+from engine.timing.zones import find_zone
+
+JOBS_SHOWN: Final = 10
+CAUSE_SHOWN: Final = 500
+SUBJECT_MAX: Final = 200
+TITLE_PREFIXES: Final = {
+    NotificationReason.OPENED: "",
+    NotificationReason.UPDATED: "More jobs affected: ",
+    NotificationReason.REMINDER: "Still open: ",
+    NotificationReason.ESCALATED: "Nobody answered: ",
+    NotificationReason.RESOLVED: "Resolved: ",
+}
+log = structlog.get_logger(__name__)
+
+T = TypeVar("T")
+
+
+def _facts_cache(node: NodeContext) -> Callable[[ExecutionId, Instant], RunFacts]:
+    """Return a reader of a run's facts, which the channels and retries of a message share."""
+    services = node.get(create_services)
+    return lru_cache(256)(lambda run, _made_us: asyncio.run(read_run_facts(services, run)))
+
+
+class MessageRenderer:
+    """Renders one message of an incident. It blocks while it reads the history."""
+
+    def __init__(self, node: NodeContext, incident: Incident, message: Message):
+        self._node, self._view, self._message = node, node.view, message
+        self._incident = incident = _focused(incident, message)
+        self._is_over = message.news is NotificationReason.RESOLVED
+        self._is_success = incident.kind is AlertKind.SUCCEEDED
+        self._names = self._job_names()
+        # The last message takes its subject from the same job as the first.
+        first = self._is_over and incident.find_message(message.channel, NotificationReason.OPENED)
+        run = _focused(incident, first or message).execution_id
+        # An incident of an earlier release may be about a run in another namespace.
+        self._run = run = run if len(self._names) == len(incident.jobs) else ""
+        self._facts, self._outstanding = RunFacts(), OutstandingWork()
+        if run:
+            self._facts = _optional(
+                lambda: node.get(_facts_cache)(run, message.made_us), RunFacts()
+            )
+        if self._is_over and (jobs := self._repairable_jobs()):
+            self._outstanding = _optional(
+                lambda: outstanding_work(node.history, node.view, jobs, incident.opened_us),
+                OutstandingWork(days=("unknown; see chronosctl run outstanding",)),
+            )
+        self._runbooks = runbooks(node.view, incident, rules_of(node.view), message)
+
+    def render(self) -> NotificationContent:
+        incident, message = self._incident, self._message
+        lead, facts = printable(incident.cause)[:CAUSE_SHOWN], self._facts
+        if self._is_over and not self._is_success:
+            lead, facts = f"The problem was: {lead}", RunFacts()
+        answer = (
+            acknowledgement_path(self._node.keyring, incident, message.channel)
+            if incident.is_open
+            else ""
+        )
+        rows = self._job_rows() | self._run_rows(facts) | self._time_rows()
+        new_lines = facts.new_lines and f"(new since the last success)\n{facts.new_lines}"
+        layout = Layout(
+            lead,
+            rows=[(label, text) for label, text in rows.items() if text],
+            links=[(label, url) for label, url in self._links(answer) if url],
+            command=self._outstanding.command,
+            output=new_lines or facts.output,
+        )
+        prefix = "" if self._is_success else TITLE_PREFIXES[message.news]
+        chats = self._view.resources("chat") if incident.is_open else ()
+        has_slack = any(chat.body["service"] == "slack" for chat in chats)
+        link = layout.links[0][1]
+        return NotificationContent(
+            id=message.id,
+            thread=incident.id,
+            news=message.news,
+            title=prefix + self._subject(),
+            text=layout.text(),
+            html=layout.html(prefix + incident.title, is_good_news=self._is_over),
+            link=link,
+            document=self._document(facts, link),
+            answer=answer,
+            command=f"ack {incident.id}" if has_slack else "",
+            output=layout.output,
+            job_name="" if self._is_success else job_name_of(self._view, incident),
+            links=tuple(url for _, url in layout.links),
+        )
+
+    def _subject(self) -> str:
+        """Fill in the channel's subject. A message that lacks one of its fields keeps its title."""
+        incident, facts = self._incident, self._facts
+        channel = self._view.resource(self._message.channel)
+        template = channel.body.get("subject", "") if channel else ""
+        namespace, _, job = (facts.job or next(iter(self._names.values()), "")).rpartition("/")
+        values = {
+            "title": incident.title,
+            "job": job,
+            "namespace": namespace or incident.namespace,
+            "host": facts.host,
+            "target": facts.command or facts.url,
+            "date": facts.date,
+            "cause": incident.cause,
+        }
+        if not template.strip() or not all(map(values.get, SUBJECT_FIELD.findall(template))):
+            return incident.title
+        return one_line(SUBJECT_FIELD.sub(lambda field: values[field[1]], template), SUBJECT_MAX)
+
+    def _job_rows(self) -> dict[str, str]:
+        incident, names, blocked = self._incident, self._names, self._blocked_jobs()
+        recovered = [key for key in names if incident.recovered_us(key) and not self._is_over]
+        failing = [key for key in names if key not in blocked and key not in recovered]
+        joined = self._message.jobs if self._message.news is NotificationReason.UPDATED else ()
+        hidden = incident.jobs_total - len(names)
+        return {
+            "Newly affected": _listed([names[key] for key in joined if key in names]),
+            "Jobs": _listed([names[key] for key in failing], hidden),
+            "Were blocked" if self._is_over else "Blocked": _listed(
+                [name for key, name in blocked.items() if key not in recovered]
+            ),
+            "Recovered": _listed([names[key] for key in recovered]),
+        }
+
+    def _run_rows(self, facts: RunFacts) -> dict[str, str]:
+        inputs = ", ".join(f"{name}={value}" for name, value in facts.inputs.items())
+        return {
+            "Details of": facts.job if len(self._names) - len(self._blocked_jobs()) > 1 else "",
+            "Step": facts.step if facts.entry is None else f"{facts.step}, entry {facts.entry}",
+            "Sent from" if facts.url else "Host": facts.host,
+            "User": facts.user,
+            "Command": facts.command,
+            "URL": facts.url,
+            "For date": facts.date,
+            "Inputs": one_line(inputs),
+        }
+
+    def _time_rows(self) -> dict[str, str]:
+        incident, success_us = self._incident, 0
+        if self._is_success:
+            return {"Scheduled": self._local_time(incident.last_us)}
+        failing = self._names.keys() & incident.root_jobs
+        # The last success of a fan-out would be that of another entry.
+        if len(failing) == 1 and not self._is_over and self._facts.entry is None:
+            read = self._node.replication.queries.last_successes
+            success_us = _optional(lambda: max(read(failing).values(), default=0), 0)
+        return {
+            "Since": self._local_time(incident.opened_us),
+            "Last success": self._local_time(success_us),
+            "Resolved": self._local_time(incident.resolved_us),
+            "Still to repair": _listed(self._outstanding.days),
+        }
+
+    def _local_time(self, instant: Instant) -> str:
+        """Format an instant in the time zone of the run or first job, or return "" for 0."""
+        jobs = (self._view.job(workflow_id(key)) for key in self._names)
+        zone = self._facts.timezone or next((job.spec.timezone for job in jobs if job), "UTC")
+        wall = to_datetime(wall_at(find_zone(zone), instant))
+        return f"{wall:%a %Y-%m-%d %H:%M} {zone}" if instant else ""
+
+    def _links(self, answer: str) -> list[tuple[str, str]]:
+        """Return the labels and URLs of the links, the main one first. Some URLs are empty."""
+        incident, run, config = self._incident, self._run, self._node.config
+        console, api = config.notifications.console_url, config.notifications.api_url.rstrip("/")
+        rest = f"{api or config.server.http.url()}/api/v1"
+        run_url = console_page_url(console, "execution", id=run) or f"{rest}/executions/{run}"
+        if self._is_success:
+            return [("Run", run_url)]
+        page = console_page_url(console, "notifications", incident=incident.id)
+        links = [("Incident", page or f"{rest}/incidents/{incident.id}")]
+        if not self._is_over:
+            has_trace = run and incident.kind is AlertKind.FAILED
+            links += [
+                ("Run", run and run_url),
+                *(("Runbook", url) for url in self._runbooks),
+                ("Trace", trace_url(self._node, run) if has_trace else ""),
+                ("Acknowledge", api + answer if api and answer else ""),
+            ]
+        if jobs := self._outstanding.jobs if self._is_over else self._repairable_jobs():
+            query = {"repair": jobs[0]} if len(jobs) == 1 else {"work_view": "List"}
+            links.append(("Repair", console_page_url(console, "work", **query)))
+        return links
+
+    def _document(self, facts: RunFacts, link: str) -> Document:
+        incident, run = self._incident, facts._asdict()
+        shared = {
+            "message_id": self._message.id,
+            "link": link,
+            "output": run.pop("output"),
+            "run": run if facts.job else None,
+        }
+        if self._is_success:
+            return shared | {
+                "event": "run.succeeded",
+                "title": incident.title,
+                "job": incident.job_name,
+                "execution_id": incident.execution_id,
+                "scheduled_time": rfc3339(incident.last_us),
+            }
+        return {
+            **incident_document(incident, [*self._names.values()][:JOBS_SHOWN]),
+            **shared,
+            "event": f"incident.{self._message.news}",
+            "blocked_jobs": [*self._blocked_jobs().values()][:JOBS_SHOWN],
+            "runbooks": self._runbooks,
+            "outstanding_days": self._outstanding.days,
+            "repair_command": self._outstanding.command,
+        }
+
+    def _job_names(self) -> dict[JobId, str]:
+        """Return the names of the incident's jobs, starting with those in the message.
+
+        If the jobs are in several namespaces, a channel gets only those of its own.
+        """
+        incident, message = self._incident, self._message
+        namespace = message.channel.split("/")[1]
+        jobs = {key: job_in(self._view, incident, key) for key in (*message.jobs, *incident.jobs)}
+        if (
+            len({job.namespace for job in jobs.values() if job}) > 1
+            and namespace != GLOBAL_CHANNEL_NAMESPACE
+        ):
+            jobs = {key: job for key, job in jobs.items() if job and job.namespace == namespace}
+        return {key: f"{job.namespace}/{job.name}" if job else key for key, job in jobs.items()}
+
+    def _blocked_jobs(self) -> dict[JobId, str]:
+        return {key: name for key, name in self._names.items() if self._incident.is_blocked(key)}
+
+    def _repairable_jobs(self) -> Sequence[JobId]:
+        """Return the jobs whose work the incident may have lost. A step's is its workflow's."""
+        if self._incident.kind not in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE):
+            return ()
+        jobs = (
+            job.id
+            for key, name in self._names.items()
+            if (job := self._view.job(workflow_id(key)))
+            and name.startswith(f"{job.namespace}/")  # it may have moved to another team
+            and not job.spec.runs_elsewhere
+        )
+        return [*dict.fromkeys(jobs)]
+
+
+def _focused(incident: Incident, message: Message) -> Incident:
+    """Return a multi-job incident with the cause and run of a message's first failing job."""
+    roots = incident.root_jobs
+    job = next(
+        (incident.affected.get(key) for key in (*message.jobs, *roots) if key in roots), None
+    )
+    if not (message.jobs and job and job.cause) or incident.jobs_total == 1:
+        return incident
+    return structs.replace(incident, cause=job.cause, execution_id=job.execution_id)
+
+
+def _listed(names: Sequence[str], hidden: int = 0) -> str:
+    omitted = len(names[JOBS_SHOWN:]) + hidden
+    return ", ".join(names[:JOBS_SHOWN]) + (f" and {omitted} more" if omitted > 0 else "")
+
+
+def _optional(query: Callable[[], T], default: T) -> T:
+    """Run a history query, whose failure must not block a notification."""
+    try:
+        return query()
+    except Exception as error:
+        log.warning("notification sent without history details", error=str(error))
+        return default
+
+
+def incident_document(incident: Incident, jobs: list[str]) -> IncidentSummary:
+    """Return the public JSON form of an incident, with the names of its first jobs."""
+    return {
+        "id": incident.id,
+        "kind": incident.kind,
+        "state": incident.state,
+        "title": incident.title,
+        "cause": incident.cause,
+        "jobs": jobs,
+        "jobs_total": incident.jobs_total,
+        "execution_id": incident.execution_id,
+        "opened_at": rfc3339(incident.opened_us),
+        "last_at": rfc3339(incident.last_us),
+        "acknowledged_at": rfc3339(incident.acknowledged_us or None),
+        "resolved_at": rfc3339(incident.resolved_us or None),
+        "by": incident.by,
+        "note": incident.note,
+    }

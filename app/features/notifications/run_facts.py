@@ -1,0 +1,108 @@
+"""Reads what a message reports about a run."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlsplit
+
+from app.features.executions.queries import load_execution
+from app.features.logs.new_lines import find_new_lines
+from app.features.notifications.excerpts import (
+    HISTORY_WAIT_S,
+    output_tail,
+    recorded_output,
+    shown_command,
+    shown_url,
+)
+from app.node.services import Services
+from engine.core.ids import ExecutionId
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.workflow_steps import run_of
+from engine.model.credentials.literal_secrets import literal_secrets
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.runs.cause import LOG_METHODS
+from engine.model.runs.context import RunContext
+from engine.model.runs.sealed import shown_inputs
+from engine.model.workflows.workflow import is_step
+from engine.scheduler.run_values import local_date
+from engine.timing.zones import find_zone
+
+COMPARISON_S: Final = 5.0
+"""How long the search for new log lines may delay a message."""
+INPUT_MAX: Final = 200
+
+
+class RunFacts(NamedTuple):
+    """The redacted facts about a run. Webhooks receive them under these names.
+
+    Attributes:
+        host: the SSH server, worker or node that ran it.
+        date: the local date of the work, which a repair keeps. A step has its workflow's.
+        entry: its index in the fan-out of the workflow's `step`.
+        output: the end of its output or response.
+        new_lines: the last of the log lines that recent successful runs did not have.
+    """
+
+    job: str = ""
+    host: str = ""
+    user: str = ""
+    command: str = ""
+    url: str = ""
+    date: str = ""
+    timezone: str = ""
+    inputs: dict[str, Any] = {}  # noqa: RUF012  # never changed
+    step: str = ""
+    entry: int | None = None
+    output: str = ""
+    new_lines: str = ""
+
+
+async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
+    """Return the facts about an open or finished run. It blocks, so give it its own event loop."""
+    services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
+    run = await load_execution(services, run_id)
+    if run is None:
+        return RunFacts()
+    open_run = services.view.execution(run_id)
+    part = open_run.part if open_run else run_of(services.history, run_id)
+    context = _context(services, part.run if part and is_step(run["job_id"]) else run_id)
+    request = run["request"] or {"url": "", "method": ""}
+    inputs = shown_inputs(context.inputs)
+    if inputs and not services.view.sealer(run["job_id"]).is_enabled:
+        # While older nodes remain, sensitive values are stored without a redacted copy.
+        inputs, request = {}, {"url": "", "method": request["method"]}
+    options, target = request.get("options") or {}, urlsplit(shown_url(request["url"]))
+    new_lines = []
+    if run["status"] == "failed" and request["method"] in LOG_METHODS:
+        with suppress(TimeoutError):
+            found = await asyncio.wait_for(find_new_lines(services, run_id), COMPARISON_S)
+            new_lines = found["lines"] if found["state"] == "complete" else []
+    zone = context.timezone or run["timezone"] or "UTC"
+    return RunFacts(
+        job=f"{run['namespace']}/{run['job_name']}",
+        host=target.netloc if target.scheme == "ssh" else run["node_id"],
+        user=options.get("user", ""),
+        command=shown_command(options.get("run", "")),
+        url=target.geturl() if target.netloc and "run" not in options else "",
+        date=local_date(find_zone(zone), context.work_us) if context.work_us else "",
+        timezone=zone,
+        inputs={name: _input(name, value) for name, value in inputs.items()},
+        step=part.node if part else "",
+        entry=part.item if part and part.item >= 0 else None,
+        output=output_tail(recorded_output(run["attempts_detail"])),
+        new_lines=output_tail("\n".join(line["text"] for line in new_lines)),
+    )
+
+
+def _context(services: Services, run_id: ExecutionId) -> RunContext:
+    if run := services.view.execution(run_id):
+        return run.full_context
+    return contexts_of(services.history, [run_id]).get(run_id, RunContext())
+
+
+def _input(name: str, value: Any) -> Any:
+    if any(literal_secrets({name: value})):
+        return HIDDEN
+    return value if len(str(value)) <= INPUT_MAX else f"{str(value)[:INPUT_MAX]}…"

@@ -1,0 +1,185 @@
+"""Tests what the messages of incidents contain."""
+
+import asyncio
+import shlex
+
+import pytest
+from msgspec import structs
+
+from app.features.notifications import rendering
+from engine.model.incident import AffectedJob, AlertKind, NotificationReason
+from engine.scheduler.workflows import plan_workflows
+from engine.state.messages.jobs import CreateJobs
+from tests.features.logs.test_api import Node
+from tests.kit.access import ADMIN, bearer, config_with_auth
+from tests.kit.door import scratch_door
+from tests.kit.incidents import incident
+from tests.kit.jobs import new_job
+from tests.kit.pipeline import TARGET, at, open_pipeline
+
+OPENED, RESOLVED = NotificationReason.OPENED, NotificationReason.RESOLVED
+CHANNEL = {"name": "ops", "address": "http://127.0.0.1/unused"}
+
+
+@pytest.fixture
+async def pipeline(tmp_path):
+    async with open_pipeline(tmp_path) as opened:
+        yield opened
+
+
+def about(door, *names, **fields):
+    jobs = tuple(door.store.view.job(f"default/{name}").id for name in names)
+    return incident(jobs=jobs, jobs_total=len(jobs), namespace="default", **fields)
+
+
+async def render(door, record, news=OPENED, channel="default/ops", jobs=()):
+    await door.context.keyring.ready()
+    message = structs.replace(record.message(f"channel/{channel}", news, 0), jobs=jobs)
+    return await asyncio.to_thread(door.sender.note, record, message)
+
+
+@pytest.mark.parametrize("encrypts", [True, False])
+async def test_a_message_has_the_local_date_and_the_redacted_url_and_inputs(pipeline, encrypts):
+    pipeline.view.cipher = pipeline.door.context.keyring if encrypts else None
+    inputs = [
+        {"name": "shop", "type": "string"},
+        {"name": "pin", "type": "string", "sensitive": True},
+    ]
+    webhook = {"url": TARGET + "${{ inputs.pin }}?token=canary"}
+    await pipeline.add(
+        "a", "@manually", timezone="Pacific/Auckland", inputs=inputs, webhook=webhook
+    )
+    values = {"shop": "<b>north", "pin": "canary"}
+    run = await pipeline.call("jobs/default/a/trigger", {"inputs": values})
+    record = about(pipeline.door, "a", execution_id=run["id"], opened_us=at("10 12:00"))
+    note = await render(pipeline.door, record)
+    assert "canary" not in str(note)
+    if not encrypts:
+        return
+    assert {
+        f"URL: {TARGET}***?token=***",
+        "For date: 2027-03-11",
+        "Inputs: shop=<b>north, pin=***",
+        "Since: Thu 2027-03-11 01:00 Pacific/Auckland",
+    } <= {*note.text.splitlines()}
+    assert note.document["run"]["date"] == "2027-03-11"
+    assert "&lt;b&gt;north" in note.html
+
+
+async def test_a_message_names_the_entry_of_a_fan_out(pipeline):
+    pipeline.view.cipher = pipeline.door.context.keyring
+    await pipeline.add("load", "@manually", concurrency="allow")
+    config = {"job": "load", "inputs": {"day": "${{ item }}"}}
+    step = {"type": "job", "config": config, "each": "['a', 'b']"}
+    await pipeline.call("workflows", {"name": "flow", "nodes": {"files": step}})
+    pipeline.failing, pipeline.slow = {"load/b"}, {pipeline.view.job("default/flow").spec.url}
+    await pipeline.call("jobs/default/flow/trigger", {})
+    view, store = pipeline.view, pipeline.door.store
+    for _ in range(4):
+        runs = [run.id for run in view.open_executions()]
+        store.apply(plan_workflows(view, runs, epoch=view.epoch, now=store.now_us()).command)
+        pipeline.settle()
+    ((run,),) = pipeline.sql("SELECT execution_id FROM workflow_steps WHERE item = 1")
+    note = await render(pipeline.door, about(pipeline.door, "load", execution_id=run))
+    assert {"Step: files, entry 1", "Inputs: day=b"} <= {*note.text.splitlines()}
+
+
+async def test_a_message_has_the_new_log_lines_or_else_the_last(door, client):
+    node = Node(door, client)
+    first = await node.run("start\n", fails=True)
+    assert (await render(door, about(door, "load", execution_id=first))).output == "start"
+    good = await node.run("start\nend\n")
+    run = await node.run("start\ndisk full\nend\n", fails=True)
+    note = await render(door, about(door, "load", execution_id=run))
+    assert note.text.endswith("(new since the last success)\ndisk full")
+    assert "Command: load" in note.summary
+    assert "Last success: " in note.summary
+    assert (note.document["output"], note.document["run"]["new_lines"]) == ("start", "disk full")
+    success = about(door, "load", execution_id=good, kind=AlertKind.SUCCEEDED, title="done")
+    note = await render(door, success, RESOLVED)
+    assert (note.title, note.output, note.is_about_incident) == ("done", "start", False)
+
+
+async def test_a_channel_sets_the_subject(door, client):
+    refused = await client.post("/api/v1/channels", json=CHANNEL | {"subject": "{hots}"})
+    assert "{hots} is not a field" in refused.text
+    await client.post("/api/v1/channels", json=CHANNEL | {"subject": "[{target}] {cause}"})
+    run = await Node(door, client).run("", fails=True)
+    record = about(door, "load", execution_id=run, cause="two\nlines")
+    note = await render(door, record, RESOLVED)
+    assert (note.title, note.document["title"]) == ("Resolved: [load] two lines", "a failed")
+    assert (await render(door, incident(title="n2 is absent"))).title == "n2 is absent"
+
+
+async def test_a_message_links_to_the_console_and_to_the_runbook_of_its_rule(tmp_path, monkeypatch):
+    monkeypatch.setattr(rendering, "trace_url", lambda _, run: f"http://traces/{run}")
+    config = config_with_auth(
+        str(tmp_path), notifications={"console_url": "http://c/", "api_url": "http://api"}
+    )
+    async with scratch_door(tmp_path, config) as (door, client):
+        client.headers.update(bearer(ADMIN))
+        door.store.apply(CreateJobs(jobs=(new_job("a"), new_job("b"))))
+        for job, channel in (("a", "ops"), ("b", "ops"), ("a", "other")):
+            await client.post("/api/v1/channels", json=CHANNEL | {"name": channel})
+            rule = {"jobs": [job], "channels": [channel], "runbook": f"http://{channel}/{job}"}
+            await client.post("/api/v1/rules", json=rule | {"name": job + channel})
+        note = await render(door, about(door, "a", execution_id="exe_1"))
+    assert note.links == (
+        "http://c/notifications?incident=inc_1",
+        "http://c/execution?id=exe_1",
+        "http://ops/a",
+        "http://traces/exe_1",
+        f"http://api{note.answer}",
+        "http://c/work?repair=job_a",
+    )
+    assert all(link in note.text and link in note.html for link in note.links)
+
+
+async def test_a_message_omits_the_jobs_and_runs_of_other_namespaces(door):
+    jobs = new_job("a", namespace="red"), new_job("b", namespace="blue")
+    door.store.apply(CreateJobs(jobs=jobs))
+    record = incident(jobs=("job_a", "job_b"), jobs_total=2, execution_id="exe_blue")
+    assert "Jobs: red/a, blue/b" in (await render(door, record)).text
+    note = await render(door, record, channel="red/x")
+    assert "Jobs: red/a and 1 more" in note.text
+    assert "blue" not in note.text + note.html
+
+
+async def test_an_update_lists_jobs_by_state_even_without_the_history(door, monkeypatch):
+    door.store.apply(CreateJobs(jobs=tuple(map(new_job, "abc"))))
+    affected = {
+        "job_a": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
+        "job_b": AffectedJob(fire_us=1, joined_us=1, cause="exit status 3", execution_id="exe_b"),
+        "job_c": AffectedJob(fire_us=1, joined_us=1, cause="skipped", is_blocked=True),
+    }
+    record = about(door, *"abc", affected=affected)
+    with monkeypatch.context() as broken:
+        broken.setattr(door.history, "cursor", None)
+        note = await render(door, record, NotificationReason.UPDATED, jobs=("job_c", "job_b"))
+    assert note.text.splitlines()[:6] == [
+        "exit status 3",
+        "",
+        "Newly affected: default/c, default/b",
+        "Jobs: default/b",
+        "Blocked: default/c",
+        "Recovered: default/a",
+    ]
+    assert note.links[1].endswith("/api/v1/executions/exe_b")
+
+
+async def test_the_last_message_has_one_command_that_repairs_all_jobs(pipeline, size):
+    names = [f"j{number}" for number in range(size(quick=2, full=50))]
+    await pipeline.add_chain()
+    for name in (*names, "unrelated"):
+        await pipeline.add(name, "0 2 * * *")
+    pipeline.failing = {"extract/11", "unrelated/12", *(f"{name}/12" for name in names)}
+    pipeline.run_until("13 09:00")
+    pipeline.failing.clear()
+    record = about(pipeline.door, *names, "extract", resolved_us=2)
+    text = (await render(pipeline.door, record, RESOLVED)).text
+    assert "Still to repair: 2027-03-11, 2027-03-12\n" in text
+    words = shlex.split(text.splitlines()[-1])
+    assert words[:5] == ["chronosctl", "repair", "--since", "2027-03-11", "--downstream"]
+    await pipeline.repair(*words[5:], since=words[3], downstream=True)
+    assert await pipeline.outstanding() == ["unrelated/12"]
+    assert "repair" not in (await render(pipeline.door, record, RESOLVED)).text
