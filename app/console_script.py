@@ -26,6 +26,8 @@ from app.console.widgets.browser_history import install_back_button_handler
 from app.console.widgets.format import plain
 from app.console.widgets.live import showing_errors
 from app.console.widgets.palette import palette
+from engine.core.alarms import AlarmCode
+from engine.core.english import counted
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
 STYLE = Path(__file__).parent / "console" / "style.css"
@@ -110,9 +112,18 @@ def sidebar_footer(console: Console) -> None:
         st.caption(plain(error.message))
         return
     size = len(status["nodes"])
+    down = {node["node_id"] for node in status["nodes"] if not node.get("connected", True)}
+    alarms = status.get("alarm_details", [])
+    down |= {alarm["subject"] for alarm in alarms if alarm["code"] == AlarmCode.NODE_UNREACHABLE}
     kind = "single node" if size == 1 else f"{size} nodes"
+    if down or not status["leader"]:
+        badge = f":red-badge[:material/error: {size - len(down)} of {counted(size, 'node')}]"
+    elif alarms:
+        badge = f":orange-badge[:material/warning: {kind}, {counted(len(alarms), 'alarm')}]"
+    else:
+        badge = f":green-badge[:material/bolt: {kind}]"
     leader = status["leader"] or "no leader"
-    st.markdown(f":green-badge[:material/bolt: {kind}] :gray-badge[leader {leader}]")
+    st.markdown(f"{badge} :gray-badge[leader {leader}]")
     if status.get("held"):
         st.markdown(":orange-badge[:material/back_hand: standby: runs no jobs]")
     st.caption(f"{status['node_id']} · v{status['version']}")

@@ -138,6 +138,7 @@ class ClusterSettings(Section):
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Path("data/var/chronos-1")
     standby: bool = False
+    absence_alarm_us: Duration = Field(default=MINUTE_US, alias="absence_alarm", ge=SECOND_US)
     backup_folders: Paths = ()
     raft: RaftSettings = RaftSettings()
 
@@ -414,7 +415,7 @@ class NotificationSettings(Section):
 
     `console_url` is the base of the links in notifications. `api_url` is where recipients reach
     this API to respond without an API key. `watcher_url` is called every minute while the cluster
-    is healthy.
+    can schedule jobs.
     """
 
     console_url: WebAddress = ""

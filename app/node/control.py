@@ -2,33 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Final
+
+from msgspec import structs
 
 from app.config.load import Config
 from app.node.catch_up import CatchUp
+from app.node.cluster_health import ClusterHealth
 from app.node.health import (
     HealthProblem,
-    RunAlarmCache,
     alarm_fields,
-    alarms,
-    calendar_alarms,
-    clock_alarms,
     find_health_problem,
-    limit_alarms,
-    suspension_alarms,
-    time_alarm,
 )
 from app.node.history_feed import HistoryFeed
 from app.node.hooks import NodeHooks
-from app.node.keyring import Keyring
 from app.node.leadership_transfer import LeadershipTransfer
 from app.node.standby import StandbyGate
 from app.node.status import add_reports, describe, describe_dispatch, leader_of
-from app.node.task_monitor import NodeReport, TaskMonitor, task_alarms
-from engine.core.alarms import Alarm, AlarmCode
-from engine.core.certificates import Expiry
+from app.node.task_monitor import NodeReport, TaskMonitor
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock, rfc3339
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
@@ -41,7 +34,6 @@ from engine.scheduler.loop import Scheduler
 from engine.state.view import View
 
 ROWS_WAIT_S: Final = 3.0
-HELD: Final = Alarm(AlarmCode.NODE_HELD, "this node is held: it runs no job until it is released")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,13 +59,10 @@ class Control:
     leadership: Leadership
     tasks: TaskMonitor
     catch_up: CatchUp
-    certificate_expiry: Callable[[], Expiry | None]
+    health: ClusterHealth
     hold: StandbyGate
     hand_over: LeadershipTransfer
-    keyring: Keyring
-    feature_alarms: Callable[[NamespaceSet], Iterator[Alarm]]
     hooks: NodeHooks
-    run_alarms: RunAlarmCache = field(default_factory=RunAlarmCache)
 
     def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         status = self._describe()
@@ -91,7 +80,7 @@ class Control:
             ),
             "healthy": self.health_problem() is None,
             "held": self.hold.is_held,
-            **alarm_fields(self._alarms(status["nodes"], namespaces)),
+            **alarm_fields(self.health.alarms(namespaces)),
             **{name: read() for name, read in self.hooks.status_fields.items()},
             "planning_faults": [
                 {"job_id": job, "error": error} for job, error in self.scheduler.errors.items()
@@ -103,7 +92,13 @@ class Control:
         }
 
     def alarms(self) -> list[Alarm]:
-        return self._alarms(self._describe()["nodes"], EVERYWHERE)
+        return self.health.alarms()
+
+    def probe_alarms(self) -> list[Alarm]:
+        return self.health.probe_alarms()
+
+    def fallback_alarms(self) -> list[Alarm]:
+        return self.health.fallback_alarms()
 
     def _describe(self) -> dict[str, Any]:
         cluster = self.config.cluster
@@ -116,38 +111,20 @@ class Control:
             is_leader=bool(self.leadership.epoch),
             backfilling=self.feed.is_filling_gap,
         )
-        add_reports(status["nodes"], self._reports())
+        add_reports(
+            status["nodes"], {cluster.node_id: self._progress_report(), **self.tasks.reports}
+        )
         return status
 
-    def _reports(self) -> dict[str, NodeReport]:
-        return {self.config.cluster.node_id: self.report(), **self.tasks.reports}
-
-    def _alarms(self, nodes: list[dict[str, Any]], namespaces: NamespaceSet) -> list[Alarm]:
-        """Return the alarms that a reader of these namespaces may see."""
-        node_id, reports = self.config.cluster.node_id, self._reports()
-        wait_alarm_us = self.config.scheduler.wait_alarm_us
-        run_alarms = self.run_alarms.get(self.view, self.clock, wait_alarm_us, namespaces)
-        found = [
-            *([HELD] if self.hold.is_held else []),
-            *alarms(self.raft, self.history, self.feed.lost, node_id),
-            *task_alarms({node: report.failing_tasks for node, report in reports.items()}),
-            *(alarm for report in reports.values() for alarm in report.alarms),
-            *clock_alarms(nodes),
-            *time_alarm(self.clock.now_us(), self.view.now_us),
-            *run_alarms.workers,
-            *suspension_alarms(self.view),
-            *limit_alarms(self.view),
-            *calendar_alarms(self.view, namespaces, self.clock.now_us()),
-            *self.keyring.alarms(node_id),
-            *run_alarms.waits,
-            *(self.history.cold_storage.alarms() if namespaces.is_everywhere else ()),
-            *self.feature_alarms(namespaces),
-        ]
-        return [alarm for alarm in found if not alarm.namespace or alarm.namespace in namespaces]
-
     def report(self) -> NodeReport:
-        cluster, raft, expiry = self.config.cluster, self.raft.status(), self.certificate_expiry()
-        expiring = expiry.alarms(cluster.node_id, self.clock.now_us()) if expiry else ()
+        return structs.replace(
+            self._progress_report(),
+            alarms=self.health.shared_alarms(),
+            feature_alarms=self.health.shared_feature_alarms(),
+        )
+
+    def _progress_report(self) -> NodeReport:
+        cluster, raft = self.config.cluster, self.raft.status()
         lags = {
             peer.address: max(0, raft.last_log_index - peer.match_index)
             for peer in raft.peers
@@ -156,7 +133,6 @@ class Control:
         return NodeReport(
             failing_tasks=self.tasks.failing_tasks(),
             progress=self.catch_up.progress(),
-            alarms=(*self.catch_up.alarms(), *expiring),
             lags=lags | {cluster.raft.address: 0},
         )
 
@@ -200,7 +176,7 @@ class Control:
             "chronos_history_oldest_timestamp_seconds": (self.history.oldest_us or 0) / 1e6,
             "chronos_history_removed_rows": self.history.removed,
         }
-        if expiry := self.certificate_expiry():
+        if expiry := self.health.certificate_expiry():
             gauges["chronos_certificate_expiry_timestamp_seconds"] = expiry.expires_us / 1e6
             gauges["chronos_certificate_expiring"] = float(self.clock.now_us() >= expiry.warning_us)
         return gauges

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import shutil
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
+from app.config.load import Config
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
@@ -18,10 +19,13 @@ from engine.core.ids import Instant
 from engine.core.system.files import flush_data, flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
+from engine.raft.cluster_time import agree
 from engine.raft.pysync.disk import NO_DESCRIPTOR
 from engine.raft.pysync.node import RaftNode
+from engine.raft.pysync.status import RaftStatus
 from engine.scheduler.time_correction import BEHIND_US
 from engine.state.view import View
+from engine.state.worker_registry import Worker
 from engine.state.workers import runs_by_worker
 
 STALL_THRESHOLD_S: Final = 5.0
@@ -40,6 +44,7 @@ WAIT_ALARMS_MAX: Final = 20
 WORKER_ALARMS_MAX: Final = 20
 ALARM_SCAN_RUNS_PER_S: Final = 5_000
 """How many open runs per second, on average, are scanned for alarms."""
+ALARM_SCAN_JOBS_PER_S: Final = 25_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,40 +135,44 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     return None
 
 
-def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[Alarm]:
-    """Yield the problems of this node that need attention, even if it can still serve.
+def raft_alarms(raft: RaftNode, node_id: str) -> Iterator[Alarm]:
+    """Yield the problems of this node's part in Raft. A restart causes some of them briefly."""
+    status, problem = raft.status(), find_health_problem(raft, node_id)
+    if problem is not None:
+        yield Alarm(problem.alarm, f"{problem.reason}: {problem.hint}", node_id)
+    yield from _clock_alarm(node_id, status.clock_offset_us)
+    yield from status.conflicts
+    for stranger in status.strangers:
+        yield Alarm(
+            AlarmCode.UNKNOWN_PEER,
+            f"{stranger} lists {node_id} as a peer, but is not a member of this cluster: stop "
+            "it, or make cluster.raft.peers and the release the same on all nodes",
+            stranger,
+        )
+
+
+def storage_alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[Alarm]:
+    """Yield the problems of this node's disk and history, even if it can still serve.
 
     `lost` describes the log entries whose history rows no node can recover.
     """
-    problem = find_health_problem(raft, node_id)
-    if problem is not None:
-        yield Alarm(problem.alarm, f"{problem.reason}: {problem.hint}", node_id)
-    if raft.status().snapshot_fault:
+    if error := raft.status().snapshot_fault:
         yield Alarm(
             AlarmCode.SNAPSHOT_FAILED,
-            f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}",
+            f"no snapshot can be written on {node_id}, so the log grows: {error}",
             node_id,
-        )
-    yield from raft.status().conflicts
-    for stranger in raft.status().strangers:
-        yield (
-            Alarm(
-                AlarmCode.UNKNOWN_PEER,
-                f"{stranger} lists this node as a peer, but is not a member of this cluster: stop "
-                "it, or make cluster.raft.peers and the release the same on all nodes",
-                stranger,
-            )
         )
     for path in (*raft.quarantined_files, *history.quarantined_files):
         yield Alarm(
             AlarmCode.FILE_QUARANTINED,
-            f"a damaged file was quarantined, and its data is restored from peers: {path}",
+            f"a damaged file was quarantined on {node_id}, and its data is restored from peers: "
+            f"{path}",
             str(path),
         )
     if history.over:
         yield Alarm(
             AlarmCode.HISTORY_UNAVAILABLE,
-            f"the history is unavailable until this node restarts: {history.over}",
+            f"the history is unavailable until {node_id} restarts: {history.over}",
             node_id,
         )
     elif history.keeps_failing:
@@ -220,19 +229,21 @@ def is_low_on_space(folder: Path) -> bool:
     return usage.free < min(usage.total // 10, FREE_BYTES_MIN)
 
 
-def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[Alarm]:
-    """Yield an alarm for each node in the cluster status whose clock is out of sync."""
-    for node in nodes:
-        if node["clock_agrees"] is False:
-            offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
-            yield (
-                Alarm(
-                    AlarmCode.CLOCK_SKEW,
-                    f"the clock of {node['node_id']} is {offset} off the cluster's time: the node "
-                    "uses cluster time, but cannot be the leader until its clock is corrected",
-                    node["node_id"],
-                )
-            )
+def peer_clock_alarms(raft: RaftStatus, view: View) -> Iterator[Alarm]:
+    """Yield an alarm for each other member whose clock this node knows to be out of sync."""
+    names = {node.raft_address: node.node for node in view.members()}
+    for peer in raft.peers:
+        yield from _clock_alarm(names.get(peer.address, peer.name), peer.clock_offset_us or 0)
+
+
+def _clock_alarm(node_id: str, offset_us: int) -> Iterator[Alarm]:
+    if not agree(offset_us):
+        yield Alarm(
+            AlarmCode.CLOCK_SKEW,
+            f"the clock of {node_id} is {offset_us / 1e6:+.3f} s off the cluster's time: the node "
+            "uses cluster time, but cannot be the leader until its clock is corrected",
+            node_id,
+        )
 
 
 def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[Alarm]:
@@ -300,35 +311,42 @@ def limit_alarms(view: View) -> Iterator[Alarm]:
         yield Alarm(AlarmCode.LIMIT_REACHED, message, reached.limit.unit, reached.namespace)
 
 
-class RunAlarms(NamedTuple):
-    """The alarms about missing or silent workers, and about runs that wait too long."""
-
-    workers: list[Alarm]
-    waits: list[Alarm]
+def absent_workers(view: View, now_us: Instant, delay_us: int) -> list[Worker]:
+    """Return the workers that stopped or vanished more than `delay_us` ago."""
+    gone = (*(worker for worker in view.workers() if worker.is_lost), *view.stopped_workers())
+    return [worker for worker in gone if now_us - worker.heard_us > delay_us]
 
 
 class RunAlarmCache:
-    """Computes the alarms that need a scan of the open runs, less often the more there are.
+    """Computes the alarms that need a scan of the open runs or jobs, less often the more there are.
 
     A result is reused for one second per `ALARM_SCAN_RUNS_PER_S` open runs, so it is never reused
-    on a cluster that has fewer. This class is thread-safe.
+    on a small cluster. Jobs are scanned only while a worker is absent. This class is thread-safe.
     """
 
     def __init__(self) -> None:
-        self._cached: dict[NamespaceSet, tuple[int, RunAlarms]] = {}
+        self._cached: dict[NamespaceSet, tuple[int, list[Alarm]]] = {}
         """The alarms for each set of namespaces, and their expiry in monotonic microseconds."""
 
-    def get(self, view: View, clock: Clock, limit_us: int, namespaces: NamespaceSet) -> RunAlarms:
-        """Return the alarms, with waits longer than `limit_us` in these namespaces."""
+    def get(
+        self, view: View, clock: Clock, config: Config, namespaces: NamespaceSet
+    ) -> list[Alarm]:
+        """Return the alarms about workers, and about long waits in these namespaces."""
         monotonic_us, now_us = clock.monotonic_us(), clock.now_us()
         cached = {key: entry for key, entry in self._cached.items() if entry[0] > monotonic_us}
         if namespaces not in cached:
-            found = RunAlarms(
-                workers=[*missing_worker_alarms(view, now_us), *silent_worker_alarms(view)],
-                waits=[*wait_alarms(view, now_us, limit_us, namespaces)],
-            )
-            lifetime_us = len(view.open_executions()) // ALARM_SCAN_RUNS_PER_S * SECOND_US
-            cached[namespaces] = monotonic_us + lifetime_us, found
+            found = [
+                *missing_worker_alarms(view, now_us),
+                *silent_worker_alarms(view),
+                *wait_alarms(view, now_us, config.scheduler.wait_alarm_us, namespaces),
+            ]
+            lifetime_s = len(view.open_executions()) // ALARM_SCAN_RUNS_PER_S
+            if absent := absent_workers(view, now_us, config.cluster.absence_alarm_us):
+                from app.node.worker_alarms import lost_worker_alarms  # not at start-up
+
+                found += lost_worker_alarms(view, absent, WORKER_ALARMS_MAX)
+                lifetime_s += len(view.jobs()) // ALARM_SCAN_JOBS_PER_S
+            cached[namespaces] = monotonic_us + lifetime_s * SECOND_US, found
             self._cached = cached
         return cached[namespaces][1]
 

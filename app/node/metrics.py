@@ -57,7 +57,7 @@ GAUGES: Final = {
     ),
     "chronos_leader": "1 if this node is the leader, otherwise 0.",
     "chronos_ready": "1 if this node can serve requests, as reported by /ready.",
-    "chronos_alarms": "Number of active alarms on this node; the cluster status lists them.",
+    "chronos_alarms": "Number of active alarms in the cluster, as this node's status lists them.",
     "chronos_traced_attempts": (
         "Number of attempts whose spans the tracing backend accepted since this node started."
     ),

@@ -21,6 +21,7 @@ from app.config.component_settings import job_defaults, registration
 from app.config.load import Config
 from app.node.api_services import create_services
 from app.node.catch_up import CatchUp
+from app.node.cluster_health import ClusterHealth
 from app.node.context import NodeContext
 from app.node.control import Control
 from app.node.current_jobs import CurrentJobs
@@ -30,6 +31,7 @@ from app.node.features import FeatureHost, set_up_features
 from app.node.hang_detector import LoopBeat, ThreadWatchdog
 from app.node.hooks import NodeHooks, call_all
 from app.node.leader_work import LeaderWork
+from app.node.member_alarms import DelayedAlarms
 from app.node.preload import load_http_client
 from app.node.registration import keep_registered, report_start
 from app.node.replication import Replication
@@ -118,7 +120,7 @@ class Node:
         self._sessions = Sessions(replication.keyring, replication.clock)
         self._catch_up = CatchUp(replication, self.supervisor)
         self._joined = asyncio.Event()
-        self.raft.is_ready = lambda: self._joined.is_set() and self._catch_up.is_complete
+        self.raft.is_ready = self._is_ready
         self._sandbox = SqlSandbox(
             replication.export_dir,
             self.history.cold_storage,
@@ -145,6 +147,15 @@ class Node:
         replication, dispatch = self._replication, self._dispatch
         config, view, clock = replication.config, replication.view, replication.clock
         tasks = TaskMonitor(self.id, self.supervisor, replication.peers.members, replication.tokens)
+        self._health = ClusterHealth(
+            node=replication,
+            tasks=tasks,
+            catch_up=self._catch_up,
+            standby=self._standby,
+            delayed=DelayedAlarms(config.cluster.absence_alarm_us),
+            certificate_expiry=lambda: self._api.tls.expiry if self._api.tls else None,
+            feature_alarms=self._feature_alarms,
+        )
         control = Control(
             config=config,
             tokens=replication.tokens,
@@ -160,11 +171,9 @@ class Node:
             leadership=self._leadership,
             tasks=tasks,
             catch_up=self._catch_up,
-            certificate_expiry=lambda: self._api.tls.expiry if self._api.tls else None,
+            health=self._health,
             hold=self._standby,
             hand_over=replication.hand_over,
-            keyring=replication.keyring,
-            feature_alarms=self._feature_alarms,
             hooks=self._hooks,
         )
         callers = Callers(config.auth, replication.store, clock, self._sessions)
@@ -328,7 +337,8 @@ class Node:
 
             tasks.append(spawn("peers-file", partial(follow_peers_file, peers_file, self.raft)))
         if replication.tokens:
-            tasks.append(spawn("peer-monitor", self._context.tasks.run))
+            poll = partial(self._context.tasks.run, self._health.observe)
+            tasks.append(spawn("peer-monitor", poll))
         if replication.config.dispatcher.commands.modes:
             tasks.append(spawn("command-monitor", dispatch.commands.run, is_urgent=True))
             tasks.append(spawn("command-leases", dispatch.commands.renew_in_log, is_urgent=True))
@@ -361,6 +371,15 @@ class Node:
         return [text for item in view.resources() for text in ciphertexts_of(item).values()]
 
     # ---- called in other threads -------------------------------------------------------------
+
+    def _is_ready(self) -> bool:
+        """Return whether this node may vote. One that joins with a token must be reachable too."""
+        if not (self._joined.is_set() and self._catch_up.is_complete):
+            return False
+        if self._context.tasks.was_polled or self.raft.status().is_voter:
+            return True
+        member = self.raft.membership.find(self.id)
+        return member is not None and member.is_static
 
     def _current_registration(self) -> RegisterNode:
         """Return this node's addresses, and the certificate that its TLS files hold now."""

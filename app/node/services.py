@@ -41,6 +41,14 @@ class NodeControl(Protocol):
         """Return the alarms of the cluster and of all namespaces."""
         ...
 
+    def probe_alarms(self) -> list[Alarm]:
+        """Return those of this node's alarms that need no login."""
+        ...
+
+    def fallback_alarms(self) -> list[Alarm]:
+        """Return the alarms that this node sends itself if the leader does not."""
+        ...
+
     def report(self) -> NodeReport:
         """Return what the other nodes show about this one."""
         ...

@@ -23,9 +23,9 @@ VERSION_WITHOUT_REPORTS: Final = "0.1.0"
 
 They do not serve `PATH`.
 """
-POLL_S: Final = 2.0
+POLL_S: Final = 2.5
 TIMEOUT_S: Final = 3.0
-MISSES_MAX: Final = 6
+MISSES_MAX: Final = 5
 """A peer's last report stays valid for this many failed polls, so that its alarms do not flap."""
 
 
@@ -34,13 +34,15 @@ class NodeReport(msgspec.Struct, frozen=True):
 
     Attributes:
         progress: what the node still lacks, while it is catching up.
-        alarms: those of its alarms that every node shows.
+        alarms: its own alarms, except those of its tasks, which 0.1.3 would show twice.
+        feature_alarms: the alarms of its features, as a reader of all namespaces sees them.
         lags: on the leader, how many log entries each member lacks, by Raft address.
     """
 
     failing_tasks: list[TaskStatus]
     progress: str | None = None
     alarms: tuple[Alarm, ...] = ()
+    feature_alarms: tuple[Alarm, ...] = ()
     lags: dict[str, int] = {}
 
 
@@ -71,6 +73,8 @@ class TaskMonitor(Collector):
         self.reports: dict[str, NodeReport] = {}
         """The latest report of each peer that responds. It is replaced, never changed."""
         self._misses: dict[str, int] = {}
+        self.was_polled = False
+        """Whether a peer has reached this node's API."""
 
     def failing_tasks(self) -> list[TaskStatus]:
         """Return the failing background tasks of this node."""
@@ -80,21 +84,30 @@ class TaskMonitor(Collector):
         """Return the alarms for the failing background tasks of this node."""
         return list(task_alarms({self._node: self.failing_tasks()}))
 
-    async def run(self) -> None:
+    def silent_nodes(self) -> set[str]:
+        """Return the IDs of the peers that did not respond to the latest poll."""
+        return {node for node in self._urls() if self._misses.get(node)}
+
+    def unknown_nodes(self) -> set[str]:
+        """Return the IDs of the peers that are silent, or that have not been polled yet."""
+        return (self._urls().keys() - self.reports.keys()) | self.silent_nodes()
+
+    def _urls(self) -> dict[str, str]:
+        peers = self._peers()
+        return {node.node: url for node, url in peers if node.version != VERSION_WITHOUT_REPORTS}
+
+    async def run(self, on_polled: Callable[[], None]) -> None:
         """Poll the peers for their reports, until cancelled."""
         while True:
             await asyncio.sleep(POLL_S)
-            peers = {
-                node.node: url
-                for node, url in self._peers()
-                if node.version != VERSION_WITHOUT_REPORTS
-            }
+            peers = self._urls()
             reports = await asyncio.gather(*(self._poll(*peer) for peer in peers.items()))
             self.reports = {
                 node: report
                 for node, report in zip(peers, reports, strict=True)
                 if report is not None
             }
+            on_polled()
 
     async def _poll(self, node: str, url: str) -> NodeReport | None:
         try:

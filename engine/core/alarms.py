@@ -28,6 +28,7 @@ class AlarmCode(StrEnum):
 
     # Nodes and clocks
     NO_LEADER = "no_leader", f"{_HELP}#there-is-no-leader"
+    NODE_UNREACHABLE = "node_unreachable", "operations/recovery#node-failures"
     PEERS_NOT_REACHED = "peers_not_reached", "operations/recovery#replace-a-lost-disk"
     NODE_REJOINING = "node_rejoining", f"{_HELP}#nodes-and-clocks"
     UNKNOWN_PEER = "unknown_peer", f"{_HELP}#nodes-and-clocks"
@@ -62,6 +63,7 @@ class AlarmCode(StrEnum):
     # Jobs and workers
     LONG_WAIT = "long_wait", f"{_HELP}#a-run-is-stuck"
     WORKER_MISSING = "worker_missing", f"{_HELP}#jobs-and-workers"
+    WORKER_LOST = "worker_lost", f"{_HELP}#jobs-and-workers"
     WORKER_SILENT = "worker_silent", f"{_HELP}#jobs-and-workers"
     JOB_NOT_SCHEDULED = "job_not_scheduled", f"{_HELP}#jobs-and-workers"
     CALENDAR_EXPIRING = "calendar_expiring", f"{_HELP}#jobs-and-workers"
@@ -115,6 +117,12 @@ class Alarm:
     message: str
     subject: str = ""
     namespace: str = ""
+
+    @property
+    def key(self) -> str:
+        """The alarm's identity, which is the same on all nodes. Plain text is its own identity."""
+        subject = self.message if self.code == AlarmCode.OTHER else self.subject
+        return f"alarm:{self.code}:{self.namespace}:{subject}"
 
     @property
     def topic(self) -> str:

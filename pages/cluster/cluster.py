@@ -142,10 +142,7 @@ def _live(console: Console) -> None:
     history = status["history"]
     for alarm in status.get("alarms", []):
         topic = status.get("alarm_manual", {}).get(alarm, AlarmCode.OTHER.topic)
-        st.error(
-            f"**{plain(status['node_id'])}**: {plain(alarm)} {_help_link(topic)}",
-            icon=":material/error:",
-        )
+        st.error(f"{plain(alarm)} {_help_link(topic)}", icon=":material/error:")
     for failure in status.get("planning_faults", []):
         st.error(
             f"The job `{failure['job_id']}` cannot be scheduled, and is retried every "

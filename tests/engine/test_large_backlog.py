@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from app.config.load import Config
 from app.features.executions.queries import page_of_runs
 from app.features.notifications.conditions import ongoing_alerts
 from app.node import health
@@ -174,10 +175,10 @@ def test_alarms_are_reused_only_for_a_large_backlog(
     monkeypatch.setattr(health, "ALARM_SCAN_RUNS_PER_S", runs_per_s)
     calls: list[None] = []
     backlog.view.long_waits = lambda *_: calls.append(None) or {}
-    cache = health.RunAlarmCache()
+    cache, config = health.RunAlarmCache(), Config()
     for second in range(40):
         clock: Any = SimpleNamespace(now_us=int, monotonic_us=lambda at=second: at * SECOND_US)
-        cache.get(backlog.view, clock, HOUR_US, EVERYWHERE)
+        cache.get(backlog.view, clock, config, EVERYWHERE)
     assert len(calls) == scans
 
 

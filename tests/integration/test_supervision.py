@@ -18,13 +18,14 @@ from structlog.testing import CapturingLogger
 
 from app.config.load import load_config
 from app.features.jobs.finished_jobs import FinishedJobCleaner
-from app.features.notifications import fallback, notifier
+from app.features.notifications import external_heartbeat, fallback, notifier
 from app.node import hang_detector, task_monitor
 from app.node.node import Node
 from engine.core import supervisor
 from engine.core.clock import SystemClock
 from engine.core.containment import contained
 from engine.history.storage import derived
+from engine.scheduler.loop import Scheduler
 from tests.kit.cluster import PATIENCE_S, Target, free_ports, job
 from tests.kit.injection import InjectedError, fail_task, fail_thread, traceable_threads
 
@@ -284,3 +285,23 @@ async def test_alarms_of_a_follower_and_of_the_notifier_are_sent(tmp_path, monke
         monkeypatch.setattr(supervisor, "STABLE_S", 0)
         await until(lambda: title("notifier", leader.id) in webhook.titles("resolved"), "resolved")
         assert webhook.titles("opened").count(item_title) == 1
+
+
+async def test_the_watcher_is_pinged_only_while_the_scheduler_runs(tmp_path, monkeypatch, target):
+    async def fail(*_):
+        raise InjectedError
+
+    monkeypatch.setattr(external_heartbeat, "PING_INTERVAL_S", 0.05)
+    monkeypatch.setattr(external_heartbeat, "RECHECK_S", 0.05)
+    settings = {"watcher_url": target.url}
+    async with running_node(tmp_path, "n1", *free_ports(1), notifications=settings) as (node, _):
+        await until(lambda: target.arrivals, "the first ping")
+        with monkeypatch.context() as patch:
+            patch.setattr(Scheduler, "run", fail)
+            await inject_error(node, "leadership")
+            await until(lambda: node.supervisor.restarts()["scheduler"] >= 3, "it keeps failing")
+            pings = len(target.arrivals)
+            await until(lambda: node.supervisor.restarts()["scheduler"] >= 5, "it still fails")
+            assert len(target.arrivals) <= pings + 2  # a ping may coincide with a restart
+        await inject_error(node, "leadership")
+        await until(lambda: len(target.arrivals) > pings + 2, "the pings resume")

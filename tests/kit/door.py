@@ -322,6 +322,12 @@ class Door:
     def alarms(self) -> list[Alarm]:
         return []
 
+    def probe_alarms(self) -> list[Alarm]:
+        return list(self.context.keyring.alarms("chronos-1"))
+
+    def fallback_alarms(self) -> list[Alarm]:
+        return []
+
     def report(self) -> NodeReport:
         return NodeReport(self.context.tasks.failing_tasks())
 

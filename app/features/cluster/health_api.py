@@ -40,9 +40,7 @@ async def health(request: Request) -> Response:
     alarms = [
         *time_alarm(services.clock.now_us(), services.view.now_us),
         *task_alarms({node_id: failing}),
-        *services.node.report().alarms,
-        # Without the encryption key no password works, so this alarm must not need a login.
-        *services.keyring.alarms(node_id),
+        *services.node.probe_alarms(),
     ]
     report = {
         "status": "healthy",

@@ -75,7 +75,9 @@ async def limits(request: Request) -> Response:
 @router.get("/tasks")
 async def tasks(request: Request, full: bool = False) -> Response:
     """List the background tasks that are failing on this node, or return its full report."""
-    report = node_services(request).node.report()
+    services = node_services(request)
+    services.tasks.was_polled = True
+    report = services.node.report()
     return answer(msgspec.to_builtins(report if full else report.failing_tasks))
 
 

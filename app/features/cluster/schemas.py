@@ -115,7 +115,7 @@ class ClusterStatus(ResponseModel):
     held: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[Annotated[list[str], Field(default=[])]]
-    """Problems on this node that need an operator's attention, one sentence each."""
+    """Problems anywhere in the cluster that need an operator's attention, one sentence each."""
     alarm_details: NotRequired[Annotated[list[AlarmDetails], Field(default=[])]]
     """The same alarms, with their codes."""
     alarm_manual: NotRequired[Annotated[dict[str, str], Field(default={})]]

@@ -33,7 +33,7 @@ def alarm_alerts(
         key = "alarm:" + _QUANTITY.sub("", alarm.message)[:200]
         is_open = any(old.key == key and old.is_open for old in (*view.incidents(), *local))
         if alarm.code != AlarmCode.OTHER and view.rules().keys_alarms_by_code and not is_open:
-            key = f"alarm:{alarm.code}:{alarm.namespace}:{alarm.subject}"
+            key = alarm.key
         title, _, cause = alarm.message.partition(": ")
         yield Alert(
             AlertKind.ALARM, key, now, now, title, cause or title, namespace=alarm.namespace

@@ -1,8 +1,8 @@
-"""Sends a node's task alarms straight to the channels when the leader's notifier does not.
+"""Sends a node's alarms straight to the channels when the leader's notifier does not.
 
-That happens when the notifier or leadership itself is the failing task, when the leader cannot
-reach this node, and when the leader runs an older release. The alert rules apply as usual, but the
-incidents exist only in this node's memory.
+That happens when there is no leader, when the notifier or leadership itself is a failing task, when
+the leader cannot reach this node, and when the leader runs an older release. The alert rules apply
+as usual, but the incidents exist only in this node's memory.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class FallbackNotifier:
     """Runs on every node, and sends the alarms that the leader's notifier has not sent.
 
     Args:
-        alarms: returns the alarms for this node's failing tasks.
+        alarms: returns the alarms for this node's failing tasks, and for a missing leader.
         send: delivers a message; called in a thread.
     """
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from app.features.notifications.alerts import Alert
-from app.features.notifications.external_heartbeat import ExternalHeartbeat
+from app.features.notifications.external_heartbeat import ExternalHeartbeat, can_schedule
 from app.features.notifications.fallback import FallbackNotifier
 from app.features.notifications.jobs import notification_protocol
 from app.features.notifications.mentions import MentionNotifier
@@ -82,7 +82,9 @@ def notifier(node: NodeContext) -> Notifier:
 
 
 def fallback_notifier(node: NodeContext) -> FallbackNotifier:
-    return FallbackNotifier(node.view, node.clock, node.tasks.alarms, node.get(sender).send)
+    return FallbackNotifier(
+        node.view, node.clock, node.control.fallback_alarms, node.get(sender).send
+    )
 
 
 def mention_notifier(node: NodeContext) -> MentionNotifier:
@@ -93,6 +95,6 @@ def mention_notifier(node: NodeContext) -> MentionNotifier:
 def external_heartbeat(node: NodeContext) -> ExternalHeartbeat:
     return ExternalHeartbeat(
         node.config.notifications.watcher_url,
-        lambda: node.control.health_problem() is None,
+        partial(can_schedule, node),
         node.egress.route(),
     )

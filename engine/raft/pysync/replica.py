@@ -14,7 +14,7 @@ from engine.raft.pysync.apply import Apply
 from engine.raft.pysync.clocks import Clocks
 from engine.raft.pysync.flow import Flow
 from engine.raft.pysync.journal import JournalDamaged
-from engine.raft.pysync.library import REGULAR, Fatal, Node
+from engine.raft.pysync.library import REGULAR, Fatal, Node, now
 from engine.raft.pysync.rejoin import Rejoin
 from engine.raft.pysync.snapshots import Snapshots, SnapshotStore
 from engine.raft.pysync.votes import Votes
@@ -27,6 +27,7 @@ from engine.raft.membership import Member, Membership, open_membership
 from engine.raft.pysync.handshake import Handshake
 from engine.raft.pysync.library import MEMBERSHIP
 from engine.raft.pysync.members import Members
+from engine.raft.pysync.wire import STRANGER_S
 
 
 class Machine(Protocol):
@@ -174,7 +175,9 @@ class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Sn
         addresses: list[str] = self._SyncObj__transport.recent_strangers()
         if not self.committed.is_confirmed:
             return addresses
-        return [address for address in addresses if address not in self.heard]  # those know why
+        # A node that has sent a hello, such as a removed one, knows why it is refused.
+        since = now() - 2 * STRANGER_S
+        return [address for address in addresses if self.heard_at.get(address, since) <= since]
 
     def submit(self, raw: bytes, done: Callable[[object, int], None]) -> None:
         """Queue a command; `done(result, FAIL_REASON)` is called later. Tick thread only."""

@@ -27,6 +27,11 @@ class WorkerView(BaseView):
             workers = self._state.workers.known
             return [workers[name] for name in sorted(workers)]
 
+    def stopped_workers(self) -> list[Worker]:
+        """Return the workers that stopped cleanly, and whose names have not been released."""
+        with self._lock:
+            return list(self._state.workers.stopped.values())
+
     @property
     def has_workers(self) -> bool:
         """Whether any worker is registered. This is fast, as it is read for every log entry."""

@@ -12,13 +12,12 @@ JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:
 
 async def test_only_persistent_write_failures_raise_an_alarm(tmp_path, monkeypatch):
     monkeypatch.setattr(write_queue, "RETRY_S", 0.001)
-    monkeypatch.setattr(health, "find_health_problem", lambda *_: None)
-    status = SimpleNamespace(snapshot_fault="", strangers=(), conflicts=())
+    status = SimpleNamespace(snapshot_fault="")
     healthy_raft = SimpleNamespace(status=lambda: status, quarantined_files=())
     counts = []
 
     def alarms():
-        return list(health.alarms(healthy_raft, door.history, "", "n1"))
+        return list(health.storage_alarms(healthy_raft, door.history, "", "n1"))
 
     def fail_until_the_alarm():
         if not any(counts):

@@ -8,6 +8,7 @@ from app.config.load import is_loopback, split_address
 from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.node.services import Services
+from engine.core.alarms import AlarmCode
 
 
 @check("Run three or five nodes on separate machines, and restart those that are down.")
@@ -46,7 +47,15 @@ def clocks_agree(services: Services, findings: Findings) -> None:
 @check("Resolve the alarms that the Nodes page lists.")
 def no_alarm(services: Services, findings: Findings) -> None:
     """Check that this node reports no active alarm."""
-    if alarms := services.node.status()["alarms"]:
+    status = services.node.status()
+    # `several_nodes` decides how many machines may be absent.
+    absences = {
+        alarm["message"]
+        for alarm in status.get("alarm_details", ())
+        if alarm["code"] in (AlarmCode.NODE_UNREACHABLE, AlarmCode.WORKER_LOST)
+    }
+    if alarms := [alarm for alarm in status["alarms"] if alarm not in absences]:
         findings.failed("Active alarms", *alarms)
     else:
-        findings.passed("This node reports no alarms")
+        exception = ", except about absent nodes or workers" if absences else ""
+        findings.passed(f"This node reports no alarms{exception}")

@@ -1,0 +1,85 @@
+"""Tests for the alarms about workers that stopped or vanished."""
+
+import pytest
+
+from app.node.health import absent_workers
+from app.node.worker_alarms import lost_worker_alarms
+from engine.core.clock import MINUTE_US
+from engine.state.messages.workers import DismissWorker, EndLeases, RegisterWorker
+
+COMMAND = {"run": "true", "labels": {"host": "db1"}}
+DISPATCH = {"type": "command", "command": COMMAND}
+JOB = {"name": "dump", "schedule": "@yearly", "enabled": True, "dispatch": DISPATCH}
+STRANDED = "1 job in default can no longer run (dump); start it, or another worker with host=db1"
+
+
+def start(door, name):
+    door.store.apply(
+        RegisterWorker(worker=name, session="s", labels=("host=db1",), version="1", places=1)
+    )
+
+
+def stop(door, name):
+    door.store.apply(DismissWorker(worker=name, session="s"))
+
+
+def kill(door, name):
+    later_us = door.store.now_us() + MINUTE_US // 3 * 2
+    door.store.log_time.now_us = lambda: later_us
+    door.store.apply(EndLeases(workers=(name,)))
+
+
+def alarms(door, after_us=2 * MINUTE_US, limit=20):
+    view = door.store.view
+    return lost_worker_alarms(view, absent_workers(view, view.now_us + after_us, MINUTE_US), limit)
+
+
+@pytest.mark.parametrize(
+    ("end", "setup", "expected"),
+    [
+        (kill, "job", f"w1 is unreachable: {STRANDED}"),
+        (stop, "job", f"w1 was stopped: {STRANDED}"),
+        (kill, "job scaler", STRANDED),
+        (kill, "job spare", "no job needs only this worker"),
+        (kill, "", "no job needs only this worker"),
+        (kill, "job spare scaler", None),
+        (stop, "job scaler", None),
+        (stop, "job spare", None),
+        (stop, "", None),
+    ],
+)
+async def test_an_absent_worker_has_an_alarm_until_it_is_replaced(
+    door, client, end, setup, expected
+):
+    if "job" in setup:
+        (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
+    if "scaler" in setup:
+        (await client.post("/api/v1/scalers", json={"name": "pool"})).raise_for_status()
+    if "spare" in setup:
+        start(door, "spare")
+    start(door, "w1")
+    end(door, "w1")
+    assert not alarms(door, after_us=0)
+    assert [expected in alarm.message for alarm in alarms(door)] == [True] * bool(expected)
+    start(door, "replacement")
+    assert not alarms(door)
+
+
+async def test_jobs_and_workflows_are_named_only_in_their_own_namespace(door, client):
+    steps = {"load": {"type": "command", "config": COMMAND}}
+    workflow = {"name": "nightly", "namespace": "etl", "enabled": True, "nodes": steps}
+    for kind, document in (("jobs", JOB), ("workflows", workflow)):
+        response = await client.post(f"/api/v1/{kind}", json=document)
+        assert response.is_success, response.text
+    start(door, "w1")
+    kill(door, "w1")
+    named = [(a.namespace, "dump" in a.message, "nightly" in a.message) for a in alarms(door)]
+    assert named == [("default", True, False), ("etl", False, True)]
+
+
+async def test_workers_beyond_the_limit_are_counted(door):
+    for action in (start, kill):
+        for name in ("c", "b", "a"):
+            action(door, name)
+    (rest,) = alarms(door, limit=0)
+    assert rest.message.startswith("more workers are absent")
