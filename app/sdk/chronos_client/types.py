@@ -1999,7 +1999,7 @@ class ClusterStatus(TypedDict):
     held: NotRequired[bool]
     """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[list[str]]
-    """Problems on this node that need an operator's attention, one sentence each."""
+    """Problems anywhere in the cluster that need an operator's attention, one sentence each."""
     alarm_details: NotRequired[list[AlarmDetails]]
     """The same alarms, with their codes."""
     alarm_manual: NotRequired[dict[str, str]]

@@ -60,3 +60,23 @@ def test_a_slow_link_delays_commits_and_loses_nothing(members: list[Member]) -> 
     expected = [b"before", *(b"%d" % number for number in range(50))]
     until(lambda: all(member.machine.commands() == expected for member in members))
     stop(members)
+
+
+def test_a_removed_node_that_has_stopped_is_no_stranger(members: list[Member], monkeypatch) -> None:
+    head, other, leaving = members
+    address, replica = leaving.node.config.address, head.node._replica
+    until(lambda: head.node.membership.is_confirmed)
+
+    def remove() -> bool:
+        head.node.change_members(lambda membership: membership.without(address)).result()
+        return address not in head.node.membership.addresses
+
+    until(remove)
+    head.node.set_peers([other.node.config.address])
+    until(lambda: address in replica._SyncObj__transport.unknown_nodes, "it connects again")
+    stop([leaving])
+    monkeypatch.setattr("engine.raft.pysync.handshake.HELLO_TIMEOUTS", 0)
+    until(lambda: address not in replica.heard, "its hello is forgotten")
+    head.must(b"x")
+    assert head.node.status().strangers == ()
+    stop([head, other])
