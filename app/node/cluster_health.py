@@ -55,11 +55,12 @@ class ClusterHealth:
             *health.calendar_alarms(view, namespaces, now_us),
             *self._feature_alarms(namespaces),
         ]
+        unresolved = unresolved_alarms(view, self.tasks.unknown_nodes(), self.delayed.since_us)
         found = merge_alarms(
             own,
             self.delayed.raised,
             *(_reported_alarms(peer, report, namespaces) for peer, report in reports.items()),
-            unresolved_alarms(view, self.tasks.unknown_nodes(), self.delayed.since_us),
+            unresolved if namespaces.is_everywhere else (),  # their text is not filtered
         )
         return [alarm for alarm in found if not alarm.namespace or alarm.namespace in namespaces]
 

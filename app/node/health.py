@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from app.config.load import Config
+from app.config.node import Config
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration

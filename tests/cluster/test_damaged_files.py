@@ -76,7 +76,7 @@ def test_a_damaged_file_is_quarantined_and_rebuilt_from_peers(tmp_path: Path) ->
             aside = list(path.parent.glob(f"{path.name}.corrupt-*"))
             status = node.status()
             # Deleting the journal quarantines the snapshot, and vice versa.
-            alarms = [alarm for alarm in status["alarms"] if "was quarantined" in alarm]
+            alarms = [alarm for alarm in status["alarms"] if f"quarantined on {node.name}" in alarm]
             assert bool(aside) == bool(alarms) or way in ("deleted", "emptied"), (file, way)
             assert node.executions() == nodes.leader().executions(), (file, way)
             jobs = node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]

@@ -104,7 +104,7 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
                     what=f"{report.__name__} of {leader.name} names the error",
                 )
         wait_for(leader.healthy, what=f"{leader.name} is well by itself: {leader.data_dir}")
-        assert leader.status()["alarms"] == []
+        wait_for(lambda: not leader.status()["alarms"], what="the end of its alarms")
         disabled = nodes.leader().request("POST", "/api/v1/jobs/default%2Fbeat/disable")
         wait_for(nodes.settled, what="all at the same index")
         for node in nodes.nodes:
