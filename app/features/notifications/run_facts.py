@@ -74,6 +74,8 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         # While older nodes remain, sensitive values are stored without a redacted copy.
         inputs, request = {}, {"url": "", "method": request["method"]}
     options, target = request.get("options") or {}, urlsplit(shown_url(request["url"]))
+    server = target.netloc or target.path.partition("/")[0]  # or the name of its connection
+    has_url = (target.netloc or options) and target.scheme not in ("command", "ssh")
     new_lines = []
     if run["status"] == "failed" and request["method"] in LOG_METHODS:
         with suppress(TimeoutError):
@@ -82,10 +84,10 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
     zone = context.timezone or run["timezone"] or "UTC"
     return RunFacts(
         job=f"{run['namespace']}/{run['job_name']}",
-        host=target.netloc if target.scheme == "ssh" else run["node_id"],
+        host=server if target.scheme == "ssh" else run["node_id"],
         user=options.get("user", ""),
         command=shown_command(options.get("run", "")),
-        url=target.geturl() if target.netloc and "run" not in options else "",
+        url=target.geturl() if has_url else "",
         date=local_date(find_zone(zone), context.work_us) if context.work_us else "",
         timezone=zone,
         inputs={name: _input(name, value) for name, value in inputs.items()},

@@ -100,6 +100,15 @@ async def test_a_message_has_the_new_log_lines_or_else_the_last(door, client):
     assert (note.title, note.output, note.is_about_incident) == ("done", "start", False)
 
 
+async def test_a_message_names_the_connection_of_its_run(pipeline):
+    await pipeline.call("connections", {"name": "bus", "url": "nats://127.0.0.1"})
+    dispatch = {"type": "nats", "nats": {"connection": "bus", "subject": "orders"}}
+    await pipeline.call("jobs", {"name": "a", "schedule": "@manually", "dispatch": dispatch})
+    run = await pipeline.call("jobs/default/a/trigger", {})
+    note = await render(pipeline.door, about(pipeline.door, "a", execution_id=run["id"]))
+    assert "URL: nats:bus/orders" in note.text
+
+
 async def test_a_channel_sets_the_subject(door, client):
     refused = await client.post("/api/v1/channels", json=CHANNEL | {"subject": "{hots}"})
     assert "{hots} is not a field" in refused.text
