@@ -78,7 +78,7 @@ class JobList:
     def _health(self, job: types.ListedJob) -> Cell:
         """Return the health and the notices, above a pause, which a failure would hide."""
         label = health_label(job) or ("enabled" if job["enabled"] else "disabled")
-        badges = [badge(label), *notice_badges(self._console, self._notices[job["id"]])]
+        badges = [badge(label), *notice_badges(self._notices[job["id"]])]
         pause = job.get("paused")
         if not pause:
             return badges

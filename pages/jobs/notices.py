@@ -48,7 +48,7 @@ def read_notices(console: Console, job_ids: Sequence[str] | None = None) -> type
         return {"notices": [], "total": {}}
 
 
-def notice_link(console: Console, notice: types.Notice) -> Link:
+def notice_link(notice: types.Notice) -> Link:
     """Return the page on which the user acts on a notice."""
     identity, job = notice["id"], notice["job_id"]
     links = {
@@ -56,17 +56,16 @@ def notice_link(console: Console, notice: types.Notice) -> Link:
         "review": Link("job", {"id": job, "job_tab": "Versions"}),
         "anomaly": Link("anomalies", {"finding": identity}),
         "recommendation": Link("schedules", {"job": notice["job"]}),
+        "incident": Link("notifications", {"incident": identity}),
     }
-    if console.may("channel:read"):
-        links["incident"] = Link("notifications", {"incident": identity})
-    return links.get(notice["kind"], Link("job", {"id": job}))
+    return links[notice["kind"]]
 
 
-def notice_badges(console: Console, notices: Sequence[types.Notice]) -> list[Cell]:
+def notice_badges(notices: Sequence[types.Notice]) -> list[Cell]:
     """Return a table cell's badges: one for each kind, which links to its first notice."""
     first = {KINDS[notice["kind"]].label: notice for notice in reversed(notices)}
     return [
-        badge(label, KINDS[notice["kind"]].color, notice_link(console, notice))
+        badge(label, KINDS[notice["kind"]].color, notice_link(notice))
         for label, notice in reversed(first.items())
     ]
 
@@ -80,7 +79,7 @@ def notices_card(console: Console, job: types.Job) -> None:
         return
     with card("Needs attention", key="job_notices"):
         for notice in notices:
-            kind, link = KINDS[notice["kind"]], notice_link(console, notice)
+            kind, link = KINDS[notice["kind"]], notice_link(notice)
             with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
                 text = f":{kind.color}-badge[{kind.label}] {plain(notice['text'])}"
                 st.markdown(text, width="stretch")

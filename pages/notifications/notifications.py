@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -15,22 +15,22 @@ from app.console.table import (
     Column,
     Item,
     Link,
-    Result,
-    badge,
     chosen_id,
-    confirm_each,
     lines,
-    name_items,
+    start_action,
     table,
     text,
     when,
 )
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import plain, status_badge
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, empty_state, header, list_and_details
 from app.console.widgets.live import showing_errors
 from app.console.widgets.resource_form import OPEN_PARAM, ResourceForm
 from pages.notifications.channel_form import channel_form
+from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
+from pages.work.columns import work_table
+from pages.work.work_list import OUTCOME
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -41,13 +41,13 @@ PAGE = Page(
     ":material/notifications:",
     0,
     "Alerts",
-    needs="channel:read",
-    keywords="alerts notifications acknowledge resolve who was notified",
+    needs="execution:read",
+    keywords="alerts notifications acknowledge snooze resolve who was notified",
 )
 CHOSEN: Final = "incident"
 TABLE: Final = "incidents"
 SHOWN: Final = 1_000
-Change = Literal["acknowledge", "resolve"]
+STATES: Final = {"All": None, "Unresolved": "open,acknowledged", "Resolved": "resolved"}
 PACE_S: Final = 5.0
 _FIRST_DRAFT: Final = "_first_channel_draft"
 _FORM_PAGES: Final = {"channel": "channels", "rule": "rules", "rota": "on_call"}
@@ -57,11 +57,24 @@ def render(console: Console) -> None:
     if (kind := st.query_params.get(OPEN_PARAM, "")) in _FORM_PAGES:
         console.go(_FORM_PAGES[kind], new=kind)
     with header("Incidents", console.times):
-        pass
-    listed = console.client.incidents.list(namespace=console.namespace or None, limit=SHOWN)
+        shown = st.segmented_control(
+            "State",
+            [*STATES],
+            default="All",
+            required=True,
+            key="incidents_state",
+            bind="query-params",
+            label_visibility="collapsed",
+        )
+    namespace = console.namespace or None
+    listed = console.client.incidents.list(state=STATES[shown], namespace=namespace, limit=SHOWN)
+    listed["incidents"].sort(key=lambda incident: incident["state"] == "resolved")
     form = _first_channel_form(console)
+    if identity := st.query_params.pop("repair", None):  # from a message
+        st.query_params[CHOSEN] = identity
+        start_action(TABLE, "Repair", Item(identity, ""))
     with st.container():  # always drawn, so that an incident does not displace the form below
-        chosen = chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), console.namespace)
+        chosen = chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), (namespace, shown))
         if chosen:
             rows, details = list_and_details()
             with rows:
@@ -85,7 +98,7 @@ def _first_channel_form(console: Console) -> ResourceForm | None:
 
     The form stays open after it has saved a channel whose test failed, so that it can be corrected.
     """
-    if not console.may("channel:create"):
+    if not (console.may("channel:create") and console.may("channel:read")):
         return None
     form = ResourceForm(console, "channel")
     if not console.client.channels.list():
@@ -109,25 +122,11 @@ def _incidents(console: Console, listed: types.Incidents, chosen: str) -> None:
             order=itemgetter("title"),
             style="prose",
         ),
-        Column(
-            "State", lambda row: lines(badge(row["state"]), row["by"]), order=itemgetter("state")
-        ),
+        Column("State", lambda row: incident_state(row, console.zone), order=itemgetter("state")),
         Column(
             "Opened",
             lambda row: when(row["opened_at"], console.zone),
             order=itemgetter("opened_at"),
-        ),
-    ]
-    actions: list[Action[types.Incident]] = [
-        Action(
-            "Acknowledge",
-            partial(_update_many, console, "acknowledge"),
-            applies=lambda row: row["state"] == "open",
-        ),
-        Action(
-            "Resolve",
-            partial(_update_many, console, "resolve"),
-            applies=lambda row: row["state"] != "resolved",
         ),
     ]
     table(
@@ -137,7 +136,7 @@ def _incidents(console: Console, listed: types.Incidents, chosen: str) -> None:
         key=TABLE,
         noun="incident",
         identify=itemgetter("id", "title"),
-        actions=actions if console.may("incident:update") else [],
+        actions=_actions(console),
         current=chosen,
         page_size=20,
         is_main=True,
@@ -146,28 +145,35 @@ def _incidents(console: Console, listed: types.Incidents, chosen: str) -> None:
         st.caption(f"The latest {SHOWN:,} of {listed['total']:,} are listed.")
 
 
-def _update_many(console: Console, action: Change, items: list[Item]) -> Result | None:
-    name_items(items, "incident")
-    note = st.text_input("Note", placeholder="Optional", key="incidents_note")
-    request = partial(console.client.incidents.update_status, action=action, note=note)
-    verb = action.capitalize()
-    return confirm_each(console, items, request, noun="incident", verb=verb, past=f"{action}d")
+def _actions(console: Console) -> list[Action[types.Incident]]:
+    return incident_actions(console, lambda row: row)
 
 
 def _incident(console: Console, incident: types.Incident) -> None:
     with card(plain(incident["title"]), key="incident"):
         st.markdown(f"{status_badge(incident['state'])} {plain(incident['cause'])}")
-        recovered = incident.get("recovered", [])  # older nodes do not report it
-        names = sorted(incident["jobs"], key=lambda name: name in recovered)[:10]
-        jobs = [f"{name} (recovered)" if name in recovered else name for name in names]
+        labels = dict.fromkeys(incident.get("blocked", []), " (blocked)")
+        labels |= dict.fromkeys(incident.get("recovered", []), " (recovered)")
+        names = sorted(incident["jobs"], key=lambda name: labels.get(name, ""))[:10]
+        jobs = [name + labels.get(name, "") for name in names]
         total = incident["jobs_total"]
         if jobs:
             more = f" and {total - len(jobs)} more" if total > len(jobs) else ""
             st.caption(plain(", ".join(jobs) + more))
+        if incident.get("is_repairable"):
+            first, last = (
+                clock(at, console.zone) for at in (incident["first_at"], incident["last_at"])
+            )
+            st.caption(f"First lost run: {first} · latest: {last}")
+        for change in incident.get("changes") or ():
+            at = clock(change["at"], console.zone)
+            st.caption(plain(f"Before it began, at {at}, {describe_change(change)}"))
         if incident["by"]:
             note = f": {incident['note']}" if incident["note"] else ""
             st.caption(plain(f"Handled by {incident['by']}{note}"))
         _incident_actions(console, incident)
+        if incident.get("is_repairable"):
+            _outstanding(console, incident)
         if sent := incident["messages"]:
             _messages(console, sent)
 
@@ -183,34 +189,18 @@ def _messages(console: Console, sent: list[types.SentMessage]) -> None:
 
 
 def _incident_actions(console: Console, incident: types.Incident) -> None:
+    item = Item(incident["id"], incident["title"])
     with st.container(horizontal=True, vertical_alignment="center"):
-        if incident["state"] != "resolved":
-            note = st.text_input(
-                "Note", key=f"note_{incident['id']}", placeholder="Optional", width=520
-            )
-            if incident["state"] == "open" and st.button(
-                "Acknowledge",
-                icon=":material/visibility:",
-                key=f"acknowledge_{incident['id']}",
-                help="Stop notifying further people about this incident.",
-            ):
-                _update_incident(console, incident, "acknowledge", note)
-            if st.button(
-                "Resolve",
-                icon=":material/check_circle:",
-                key=f"resolve_{incident['id']}",
-                help="Mark this incident as resolved.",
-            ):
-                _update_incident(console, incident, "resolve", note)
+        for label in (action.label for action in _actions(console) if action.applies(incident)):
+            start = partial(start_action, TABLE, label, item)
+            st.button(label, key=f"{label.lower()}_{item.id}", on_click=start)
         if incident["execution_id"]:
             console.link("Open run", "execution", id=incident["execution_id"])
 
 
-def _update_incident(console: Console, incident: types.Incident, action: Change, note: str) -> None:
-    act = partial(console.client.incidents.update_status, incident["id"], action, note=note)
-    name = f"{action}_{incident['id']}_{note}"
-    if (
-        console.carry_out(name, lambda key: act(idempotency_key=key), f"Incident {action}d")
-        is not None
-    ):
-        st.rerun()
+def _outstanding(console: Console, incident: types.Incident) -> None:
+    listed = console.client.work.list(incident=incident["id"], outstanding=True, limit=SHOWN)
+    st.markdown(f"**Still to repair**{f' (the latest {SHOWN:,})' if listed['more'] else ''}")
+    rows = [{**work, "reason": ""} for work in listed["work"]]  # the cause is shown above
+    options = {"filters": incident["id"], "page_size": 8, "empty": "Nothing is outstanding."}
+    work_table(console, rows, OUTCOME, key="incident_work", **options)

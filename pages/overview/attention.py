@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from functools import partial
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Final
+
+import streamlit as st
 
 from app.console.session import Console
-from app.console.table import Column, Link, badge, lines, table, text, when
-from app.console.widgets.format import localize_timestamps, status_color
-from app.console.widgets.run_filter import RunFilter
-from app.console.widgets.time_range import ALL_TIME, TimeRange
+from app.console.table import Action, Cell, Column, Link, badge, button, lines, table, text, when
+from app.console.widgets.format import localize_timestamps
 from engine.core.english import counted
-from pages.jobs.notices import KINDS, notice_link, read_notices
+from engine.model.runs.log_text import mask
+from pages.jobs.notices import KINDS, NOTICES_MAX, notice_link, read_notices
+from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -29,120 +33,128 @@ GROUPS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One row of the inbox. `jobs` has the names of the affected jobs."""
+    """One row of the inbox."""
 
     id: str
-    kind: str
+    state: Cell
     title: str
     link: Link
-    jobs: Sequence[str] = ()
+    details: str = ""
     since: str | None = None
-    color: str = "red"
-    incident: Link | None = None
+    incident: types.Incident | None = None
 
 
 def needs_attention(console: Console, data: types.Overview, alarms: Sequence[str]) -> None:
-    """Show the alarms, the failing jobs by cause, and what else waits for a user."""
+    """Show the unresolved incidents with their actions, and what else waits for a user."""
     notices = read_notices(console)["notices"]
-    failures = list(_failures(console, data, notices))
-    failing = {job for problem in failures for job in problem.jobs}
-    others = [row for row in notices if row["kind"] != "incident" or row["job"] not in failing]
+    incidents = console.client.incidents.list(
+        state="open,acknowledged", namespace=console.namespace or None, limit=NOTICES_MAX
+    )["incidents"]
+    rows = [_incident_row(console, incident) for incident in incidents]
+    answered = {
+        row["id"] for row in incidents if row["state"] != "open" or row.get("snoozed_until")
+    }
     problems = [
-        *(Problem(alarm, "alarm", alarm, Link("cluster", {})) for alarm in dict.fromkeys(alarms)),
-        *failures,
-        *_notices(console, others),
+        *_unrecorded_alarms(alarms, incidents),
+        *(row for row in rows if row.id not in answered),
+        *_unrecorded_failures(data, incidents, notices),
+        *(row for row in rows if row.id in answered),
+        *_notices(notices, incidents),
     ]
+    actions: list[Action[Problem]] = incident_actions(console, attrgetter("incident"))
+    in_rows = [action for action in actions if action.label != "Resolve"]
     columns: list[Column[Problem]] = [
-        Column(
-            "Needs attention",
-            lambda row: lines(
-                text(localize_timestamps(row.title, console.zone), row.link), _names(row.jobs)
-            ),
-            style="prose",
-        ),
-        Column(
-            "State",
-            lambda row: [
-                badge(row.kind, row.color),
-                *([badge("incident", "orange", row.incident)] if row.incident else []),
-            ],
-        ),
+        Column("Needs attention", partial(_description, console), style="prose"),
+        Column("State", attrgetter("state")),
         Column("Since", lambda row: when(row.since, console.zone), is_minor=True),
+        Column("Actions", lambda row: [button(act.label) for act in in_rows if act.applies(row)]),
     ]
     table(
         console,
         problems,
-        columns,
+        columns if incidents and actions else columns[:-1],
         key="attention",
-        noun="problem",
-        identify=lambda row: (row.id, row.title),
-        empty="Nothing needs attention: no failing jobs, incidents, approvals or alarms.",
+        noun="item",
+        identify=attrgetter("id", "title"),
+        actions=actions if incidents else (),
+        empty="Nothing needs attention.",
         page_size=ROWS_MAX,
     )
-    if failures:
+    if data.get("failing_total"):
         console.link("Show outstanding work", "work", work_unfinished="true")
 
 
-def _failures(
-    console: Console, data: types.Overview, notices: Sequence[types.Notice]
+def _description(console: Console, row: Problem) -> Cell:
+    """Return a row's main cell. The edits before an incident never change, so they are cached."""
+    changes = st.session_state.setdefault("_prior_changes", {})
+    if row.incident and row.id not in changes:
+        changes[row.id] = console.client.incidents.read(row.id).get("changes")
+    cell = lines(text(localize_timestamps(row.title, console.zone), row.link), row.details)
+    latest = changes.get(row.id)
+    return lines(cell, f"Began after {describe_change(latest[0])}" if latest else "")
+
+
+def _incident_row(console: Console, incident: types.Incident) -> Problem:
+    title, details = incident["title"], localize_timestamps(incident["cause"], console.zone)
+    if blocked := {*incident.get("blocked", ())} - {*incident.get("recovered", ())}:
+        title += f" · {counted(len(blocked), 'job')} blocked"
+    link, state = (
+        Link("notifications", {"incident": incident["id"]}),
+        incident_state(incident, console.zone),
+    )
+    return Problem(incident["id"], state, title, link, details, incident["opened_at"], incident)
+
+
+def _unrecorded_alarms(alarms: Sequence[str], incidents: Sequence[types.Incident]) -> list[Problem]:
+    """Return the alarms without an incident, as when the cluster has no channel or no leader."""
+    recorded = {mask(row["title"]) for row in incidents if row["kind"] == "alarm"}
+    return [
+        Problem(alarm, badge("new", "red"), title, Link("cluster", {}), details)
+        for alarm in dict.fromkeys(alarms)
+        for title, _, details in [alarm.partition(": ")]
+        if mask(title) not in recorded
+    ]
+
+
+def _unrecorded_failures(
+    data: types.Overview, incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
 ) -> Iterator[Problem]:
-    incidents = {
-        row["job"]: notice_link(console, row) for row in notices if row["kind"] == "incident"
-    }
-    causes = data.get("causes", [])
-    for cause in causes:
-        latest, jobs = cause["latest"], cause["jobs"]
-        kind: str = latest.get("health", "failing")
-        title = ": ".join(filter(None, (latest["reason"], latest["error_line"]))) or "Failed"
-        yield Problem(
-            min(jobs),
-            kind,
-            title,
-            _failure_link(cause),
-            jobs,
-            cause.get("failing_since", cause["since"]),
-            incident=next(filter(None, map(incidents.get, jobs)), None),
-        )
-    if others := data.get("failing_total", 0) - sum(len(cause["jobs"]) for cause in causes):
-        title = f"{counted(others, 'more job')} failed earlier"
-        yield Problem("more", "failing", title, Link("jobs", {"jobs_state": "failing"}))
-    listed = {job for cause in causes for job in cause["jobs"]}
-    for row in data[
-        "attention"
-    ]:  # such as a disabled job, which is not failing, after a manual run
-        name = f"{row['namespace']}/{row['job_name']}"
-        if row["status"] != "late" and name not in listed and not others:
-            kind = "failed" if row["status"] == "failing" else row["status"]
-            title = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
-            link = _run_link(row.get("execution_id", ""), row["job_id"])
+    """Yield the failures without an incident, as of a disabled job or after a user resolved it."""
+    losses = {row["id"] for row in incidents if row["kind"] in ("failed", "missed")}
+    listed = {notice["job_id"] for notice in notices if notice["id"] in losses}
+    rows: list[Mapping[str, Any]] = [*data.get("failing", []), *data["attention"]]
+    for row in rows:
+        if row["status"] != "late" and row["job_id"] not in listed:
+            listed.add(row["job_id"])
+            name, run = f"{row['namespace']}/{row['job_name']}", row.get("execution_id")
+            title = f"{name} {'missed a run' if row.get('health') == 'missed' else 'failed'}"
+            link = Link("execution", {"id": run}) if run else Link("job", {"id": row["job_id"]})
+            cause = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
             since = row.get("failing_since", row["last_at"])
-            yield Problem(name, kind, title, link, [name], since, status_color(kind))
+            yield Problem(name, badge("failed"), title, link, cause, since)
+    if (total := data.get("failing_total", 0)) > len(listed):
+        link = Link("jobs", {"jobs_state": "failing"})
+        yield Problem("all", badge("failed"), f"Show all {total:,} failing jobs", link)
 
 
-def _failure_link(cause: types.FailureCause) -> Link:
-    """Return the link to a job's failed run, or to the runs that several jobs lost to one cause."""
-    latest = cause["latest"]
-    if len(cause["runs"]) < 2:
-        return _run_link(latest["execution_id"], latest["job_id"])
-    runs = RunFilter(TimeRange.parse(ALL_TIME), ids=",".join(cause["runs"]))
-    return Link("executions", runs.params)
-
-
-def _run_link(run_id: str, job_id: str) -> Link:
-    return Link("execution", {"id": run_id}) if run_id else Link("job", {"id": job_id})
-
-
-def _notices(console: Console, notices: Sequence[types.Notice]) -> Iterator[Problem]:
+def _notices(
+    notices: Sequence[types.Notice], incidents: Sequence[types.Incident]
+) -> Iterator[Problem]:
+    alerted = {job for row in incidents if row["kind"] == "finding" for job in row["jobs"]}
     groups: defaultdict[str, list[types.Notice]] = defaultdict(list)
     for notice in notices:
+        if notice["kind"] == "incident" or (
+            notice["kind"] == "anomaly" and notice["job"] in alerted
+        ):
+            continue
         groups[notice["kind"] if notice["kind"] in GROUPS else notice["id"]].append(notice)
     for key, group in groups.items():
         first, jobs = group[0], list(dict.fromkeys(notice["job"] for notice in group))
-        title, link, kind = first["text"], notice_link(console, first), KINDS[first["kind"]]
+        title, link, kind = first["text"], notice_link(first), KINDS[first["kind"]]
         if key in GROUPS and len(jobs) > 1:
             title, link = f"{len(jobs):,} {GROUPS[key][0]}", GROUPS[key][1]
         since = min(filter(None, (notice["since"] for notice in group)), default=None)
-        yield Problem(key, kind.label, title, link, jobs, since, kind.color)
+        yield Problem(key, badge(kind.label, kind.color), title, link, _names(jobs), since)
 
 
 def _names(jobs: Sequence[str]) -> str:

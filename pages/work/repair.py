@@ -12,7 +12,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.console.session import Console
-from app.console.table import Cell, Column, Result, badge
+from app.console.table import Cell, Column, Item, Result, badge
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import plain
 from app.console.widgets.live import showing_errors
@@ -59,6 +59,14 @@ def repair_dialog(console: Console, draft: RepairDraft) -> None:
         if result := repair_form(console, draft):
             console.flash(result.summary)
             st.rerun()
+
+
+def repair_rows(console: Console, items: list[Item], draft: RepairDraft) -> Result | None:
+    """Show the form as a table's action. The first `draft` stays while its dialog is open."""
+    opened_for, first = st.session_state.get("_repair_rows", (None, None))
+    if opened_for is not items:
+        st.session_state["_repair_rows"] = items, (first := draft)
+    return repair_form(console, first)
 
 
 def repair_form(console: Console, draft: RepairDraft) -> Result | None:

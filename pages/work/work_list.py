@@ -13,7 +13,7 @@ from app.console.table import Action, Cell, Column, Item, Result, lines
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
 from pages.work.columns import Row, state_badge, work_table
-from pages.work.repair import RepairDraft, repair_form
+from pages.work.repair import RepairDraft, repair_rows
 
 LISTED_MAX: Final = 1_000
 JOBS_IN_URL_MAX: Final = 200
@@ -71,8 +71,5 @@ def outstanding_list(console: Console, jobs: JobFilter, period: TimeRange) -> No
 
 
 def _confirm(console: Console, items: list[Item], *, mark_done: bool) -> Result | None:
-    opened_for, draft = st.session_state.get("_work_list_draft", (None, None))
-    if opened_for is not items:
-        draft = RepairDraft({"selection": [item.seen for item in items]}, mark_done=mark_done)
-        st.session_state["_work_list_draft"] = items, draft
-    return repair_form(console, draft)
+    draft = RepairDraft({"selection": [item.seen for item in items]}, mark_done=mark_done)
+    return repair_rows(console, items, draft)

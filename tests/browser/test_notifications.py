@@ -62,6 +62,16 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
             "HTTP 507"
         )  # without a reload
         idle(page)
-        page.get_by_role("button", name="Acknowledge").click()
+        page.locator(".st-key-card_incident").get_by_role("button", name="Acknowledge").click()
+        page.get_by_role("button", name="Acknowledge 1 incident").click()
         expect(page.locator(".st-key-card_incident")).to_contain_text("Handled by")
         assert not accessibility_violations(page)
+
+        page.set_viewport_size({"width": 390, "height": 800})
+        page.goto(console)
+        idle(page)
+        row = page.get_by_role("row", name="backup failed")
+        expect(row.get_by_role("button", name="Repair")).to_be_in_viewport(ratio=1)
+        row.press("s")
+        page.get_by_role("button", name="Snooze 1 incident").press("Enter")
+        wait_for(lambda: node.request("GET", "/api/v1/incidents")["incidents"][0]["snoozed_until"])

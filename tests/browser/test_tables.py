@@ -80,14 +80,16 @@ def test_an_incident_stays_in_place_until_another_is_chosen(
 ) -> None:
     page, card = tab, tab.locator(".st-key-card_incident")
     node.request("POST", "/api/v1/channels", json={"name": "ops", "address": f"{node.url}/echo"})
+    node.request("POST", "/api/v1/rules", json={"name": "apart", "incident_per_job": True})
     fail(node, "shown")
     navigate(page, f"{console}/notifications")
     expect(card).to_contain_text("default/shown")
-    card.get_by_label("Note").fill("on it")
     fail(node, "later")
     later = page.get_by_role("link", name="later failed")
     expect(later.or_(page.get_by_role("button", name="Show changes"))).to_be_visible()
     card.get_by_role("button", name="Acknowledge").click()
+    page.get_by_label("Note").fill("on it")
+    page.get_by_role("button", name="Acknowledge 1 incident").click()
     expect(card).to_contain_text("on it")
     incidents = node.request("GET", "/api/v1/incidents?state=acknowledged")["incidents"]
     assert [incident["jobs"] for incident in incidents] == [["default/shown"]]

@@ -138,7 +138,7 @@ def test_get_an_email_when_a_job_fails(user: User, node: Node) -> None:
             user.type("SMTP server ∗", "127.0.0.1")
             user.type("Port", str(box.port))
             user.click("button", re.compile("^Save$"))
-            expect(page.get_by_text("No incidents")).to_be_visible()
+            expect(page.get_by_text("Get notified when a job fails")).to_be_hidden()
         failing = job("upload", f"{node.url}/echo?status=507", schedule="@yearly")
         node.request("POST", "/api/v1/jobs", json=failing | {"retry_policy": {"max_attempts": 1}})
         run(node, "upload")

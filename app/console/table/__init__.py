@@ -10,9 +10,9 @@ from app.console.table.actions import (
     confirm_each,
     name_items,
 )
-from app.console.table.cells import Cell, Link, badge, bars, lines, switch, text, when
+from app.console.table.cells import Cell, Link, badge, bars, button, lines, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
-from app.console.table.view import chosen_id, report_result, table
+from app.console.table.view import chosen_id, report_result, start_action, table
 
 __all__ = [
     "Action",
@@ -25,11 +25,13 @@ __all__ = [
     "Rows",
     "badge",
     "bars",
+    "button",
     "chosen_id",
     "confirm_each",
     "lines",
     "name_items",
     "report_result",
+    "start_action",
     "switch",
     "table",
     "text",

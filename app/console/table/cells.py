@@ -59,3 +59,8 @@ def bars(label: str, values: Sequence[tuple[float, bool, Link]], slots: int) -> 
 def switch(label: str, *, is_on: bool, action: str) -> Part:
     """Return a switch that starts the table's action with this label, for its own row."""
     return {"type": "switch", "text": label, "on": is_on, "action": action}
+
+
+def button(action: str) -> Part:
+    """Return a button that starts an action for its row. Its first letter is its shortcut."""
+    return {"type": "button", "text": action}

@@ -140,6 +140,11 @@ def chosen_id(key: str, parameter: str, default: str, filters: object = None) ->
     return st.query_params.get(parameter) or stored
 
 
+def start_action(key: str, action: str, item: Item) -> None:
+    """Start a table's action for one row. This is the callback of a button outside the table."""
+    st.session_state[f"_{key}_event"] = {"action": action, "items": [item]}
+
+
 def report_result(key: str, result: Result) -> None:
     """Show above a table the result of an action that was started outside it."""
     if state := st.session_state.get(f"_{key}_table"):

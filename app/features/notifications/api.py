@@ -17,6 +17,7 @@ from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.alerts import job_in
+from app.features.notifications.prior_changes import changes_before
 from app.features.notifications.rendering import incident_document
 from app.features.notifications.schemas import Incident as IncidentShape
 from app.features.notifications.schemas import Incidents, Sent, SentMessage, UnsavedChannel
@@ -45,6 +46,7 @@ router = ApiRouter(
 
 JOBS_SHOWN: Final = 100
 SNOOZE_MAX_US: Final = 30 * DAY_US
+_REPAIRABLE: Final = (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE, AlertKind.EXPERIMENT)
 log = structlog.get_logger(__name__)
 
 
@@ -89,8 +91,13 @@ async def list_incidents(
 
 @router.get("/incidents/{incident_id}", responses=errors(404))
 async def read_incident(request: Request, incident_id: str) -> Reply[IncidentShape]:
-    """Show an incident and the notifications sent for it."""
-    return fetched(request, _incident_by_id(request, incident_id))
+    """Show an incident, the changes just before it, and the notifications sent for it."""
+    services, document = services_of(request), _incident_by_id(request, incident_id)
+    if incident := services.view.incident(incident_id):
+        document["changes"] = await run_in_threadpool(
+            changes_before, services.view, services.history, incident
+        )
+    return fetched(request, document)
 
 
 @router.post("/incidents/{incident_id}/snooze", responses=errors(400, 404, 409, 503))
@@ -104,12 +111,8 @@ async def snooze_incident(
     ] = "2h",
 ) -> Reply[IncidentShape]:
     """Hold back an incident's updates, reminders and escalations for a while."""
-    try:
-        duration_us = parse_duration(duration)
-    except ValueError as error:
-        raise invalid("duration", str(error), "write a duration such as 2h") from None
-    if not 0 <= duration_us <= SNOOZE_MAX_US:
-        raise invalid("duration", "is not between 0s and 30d", "acknowledge the incident instead")
+    if (duration_us := parse_duration(duration)) > SNOOZE_MAX_US:
+        raise invalid("duration", "is longer than 30d", "acknowledge the incident instead")
     writes = services_of(request).gate.writer(IncidentWrites)
     await writes.snooze(incident_id, duration_us, actor=actor_of(request), request_id=key)
     return answer(_incident_by_id(request, incident_id))
@@ -227,6 +230,8 @@ def _incident_response(services: Services, incident: Incident) -> IncidentShape:
     return {
         **incident_document(incident, [*names.values()]),
         "namespace": incident.namespace,
+        "changes": None,
+        "is_repairable": incident.kind in _REPAIRABLE,
         "recovered": [name for key, name in names.items() if incident.recovered_us(key)],
         "blocked": [name for key, name in names.items() if incident.is_blocked(key)],
         "first_at": rfc3339(incident.first_us or incident.opened_us),

@@ -159,6 +159,10 @@ def show_incident(
         "blocked": ", ".join(incident.get("blocked", [])[:10]),
         "recovered": ", ".join(incident.get("recovered", [])[:10]),
         "seen before": incident.get("previous_at"),
+        "edited just before": ", ".join(
+            f"{change['kind']} {change['name']} by {change['by']}"
+            for change in incident.get("changes") or ()
+        ),
         "snoozed until": incident.get("snoozed_until"),
     }
     lines = [

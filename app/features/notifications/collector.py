@@ -220,7 +220,9 @@ class AlertCollector:
             entries, key = self._entries, (alert.key, alert.group.key if alert.group else "")
             if key in entries and entries[key].log_index > index:
                 return
-            entries.pop(key, None)
+            replaced = entries.pop(key, None)
+            if replaced and replaced.log_index > self._view.alerted_index:
+                alert = alert._replace(work_us=min(alert.work_us, replaced.alert.work_us))
             entries[key] = _Entry(next(self._number), index, alert)
             if len(entries) > ALERTS_MAX:
                 oldest_key, oldest = next(iter(entries.items()))

@@ -45,6 +45,16 @@ class IncidentSummary(ResponseModel):
     note: str
 
 
+class PriorChange(ResponseModel):
+    """An edit of a job, or of a secret or connection that it uses."""
+
+    kind: str
+    name: str
+    fields: list[str]
+    by: str
+    at: str
+
+
 class Incident(IncidentSummary):
     """An incident: one problem, together with all of the jobs that it affects."""
 
@@ -58,6 +68,10 @@ class Incident(IncidentSummary):
     previous_at: NotRequired[str | None]
     """When the same cause was last seen before. Null if it is new."""
     snoozed_until: NotRequired[str | None]
+    is_repairable: NotRequired[bool]
+    """Whether it is about lost work, which `GET /api/v1/work?incident=ID` lists."""
+    changes: NotRequired[list[PriorChange] | None]
+    """The latest edits before it began, newest first. Null unless it is read by its ID."""
     messages: list[SentMessage]
 
 

@@ -96,7 +96,7 @@ class Overview(ResponseModel):
     failing_total: NotRequired[Annotated[int, Field(default=0)]]
     """The number of jobs that are failing now."""
     causes: NotRequired[Annotated[list[FailureCause], Field(default=[])]]
-    """The 200 jobs that failed last, grouped by their error, the largest group first."""
+    """The 200 jobs that failed last, by their error. Prefer `GET /api/v1/incidents`."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int

@@ -18,7 +18,7 @@ from app.features.work import schemas
 from app.features.work.documents import (
     work_document,
 )
-from app.features.work.selection import periods_of, select_jobs
+from app.features.work.selection import incident_periods, periods_of, select_jobs
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.work import read_work, work_of
 from engine.model.runs.context import Trigger, first_context
@@ -43,12 +43,18 @@ async def list_work(
     outstanding: Annotated[
         bool, Query(description="Only work that has failed or was missed, until it is repaired.")
     ] = False,
+    incident: Annotated[
+        str, Query(description="Only this incident's jobs. Its start replaces the period.")
+    ] = "",
     limit: Limit = 100,
 ) -> Reply[schemas.WorkList]:
     """List fire times, manual starts and events with their outcomes, newest first."""
     services = services_of(request)
     jobs = select_jobs(services, job or (), tag or (), namespace)
     periods = periods_of(jobs, since, until, services.clock.now_us())
+    if incident:
+        affected = incident_periods(services.view, [incident], services.clock.now_us())
+        periods = {job_id: affected[job_id] for job_id in periods.keys() & affected}
     open_runs = services.view.open_executions()
     await catch_up(services)
     finished = await run_in_threadpool(

@@ -46,6 +46,10 @@ def repair(
     namespace: Namespace = "",
     since: Since = DEFAULT_PERIOD,
     until: Until = "",
+    incidents: Annotated[
+        list[str] | None,
+        typer.Option("--incident", help="The work that this incident cost, instead of jobs."),
+    ] = None,
     downstream: Annotated[
         bool, typer.Option("--downstream", help="Include the work that depends on this work.")
     ] = False,
@@ -81,6 +85,7 @@ def repair(
         "namespace": namespace,
         "since": since,
         "until": until,
+        "incidents": incidents or [],
     }
     options = {
         "downstream": downstream,
@@ -94,7 +99,7 @@ def repair(
     with connected(context) as client:
         data = client.repairs.start(request, dry_run=True)
         left_out = data["left_out"]
-        if since == DEFAULT_PERIOD:
+        if since == DEFAULT_PERIOD and not incidents:
             _mention_older_work(client, jobs, tags, namespace)
         if dry_run or not data["items"]:
             show(data, output, _plan_lines(data))

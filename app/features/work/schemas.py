@@ -70,6 +70,7 @@ class RepairRequest(ApiModel):
     )
     until: str = Field("", description="The exclusive end, in the same forms. Default: now.")
     selection: list[WorkSelection] = Field([], description="Used instead of jobs and a period.")
+    incidents: list[str] = Field([], description="Instead, the work that these incidents cost.")
     which: Which = Field(
         "outstanding",
         description=(

@@ -10,9 +10,10 @@ from datetime import date, timedelta
 from functools import partial
 
 from app.api.job_lookup import find_job
-from app.api.problems import invalid
+from app.api.problems import invalid, not_found
 from app.features.work.schemas import RepairRequest
 from app.node.services import Services
+from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
@@ -20,6 +21,7 @@ from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.runs.backfill import merge_spans
+from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.moments import parse_moment
 from engine.timing.schedule import Span
@@ -61,6 +63,18 @@ def periods_of(jobs: Iterable[Job], since: str, until: str, now_us: Instant) -> 
     return {job_id: periods[zone] for job_id, zone in zones.items()}
 
 
+def incident_periods(view: View, identities: Iterable[str], now_us: Instant) -> dict[JobId, Span]:
+    """Return for each job of some incidents the period since the first work was lost."""
+    periods: dict[JobId, Span] = {}
+    for identity in identities:
+        if (incident := view.incident(identity)) is None:
+            raise not_found("incident", identity, "list them with chronosctl alert incident list")
+        period = incident.first_us or incident.opened_us - DAY_US, now_us + 1
+        for job_id in filter(view.job, map(workflow_id, incident.jobs)):
+            periods[job_id] = min(period, periods.get(job_id, period))
+    return periods
+
+
 def _instant(text: str, zone: str, now_us: Instant, field: str) -> Instant:
     with suppress(InvalidDocument):
         return max(0, now_us - parse_duration(text))
@@ -71,6 +85,13 @@ def requested_spans(
     services: Services, request: RepairRequest, now_us: Instant
 ) -> dict[JobId, tuple[Span, ...]]:
     """Return the time ranges of each job whose work a repair request selects."""
+    if request.incidents:
+        for name in ("jobs", "tags", "namespace", "since", "until", "selection"):
+            if getattr(request, name) != RepairRequest.model_fields[name].default:
+                raise invalid(name, "cannot be combined with incidents", "use only one of them")
+        if not (periods := incident_periods(services.view, request.incidents, now_us)):
+            raise invalid("incidents", "have no job that still exists", "name jobs instead")
+        return {job_id: (period,) for job_id, period in periods.items()}
     if not request.selection:
         if not (request.jobs or request.tags or request.namespace):
             raise invalid("jobs", "are not given", "name jobs, a tag or a namespace")

@@ -1858,7 +1858,7 @@ class AsyncIncidents(AsyncAsking):
         return result
 
     async def read(self, incident_id: str) -> types.Incident:
-        """Show an incident and the notifications sent for it."""
+        """Show an incident, the changes just before it, and the notifications sent for it."""
         result: types.Incident = await self._asks("GET", f"/api/v1/incidents/{incident_id}")
         return result
 
@@ -3682,6 +3682,7 @@ class AsyncWork(AsyncAsking):
         since: str | None = None,
         until: str | None = None,
         outstanding: bool | None = None,
+        incident: str | None = None,
         limit: int | None = None,
     ) -> types.WorkList:
         """List fire times, manual starts and events with their outcomes, newest first.
@@ -3692,6 +3693,7 @@ class AsyncWork(AsyncAsking):
             since: A duration before now, a time, or a date in each job's zone.
             until: The exclusive end. Default: now.
             outstanding: Only work that has failed or was missed, until it is repaired.
+            incident: Only this incident's jobs. Its start replaces the period.
             limit: Maximum number of rows to return.
         """
         result: types.WorkList = await self._asks(
@@ -3704,6 +3706,7 @@ class AsyncWork(AsyncAsking):
                 "since": since,
                 "until": until,
                 "outstanding": outstanding,
+                "incident": incident,
                 "limit": limit,
             },
         )

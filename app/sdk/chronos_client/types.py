@@ -4376,6 +4376,10 @@ class Incident(TypedDict):
     previous_at: NotRequired[str | None]
     """When the same cause was last seen before. Null if it is new."""
     snoozed_until: NotRequired[str | None]
+    is_repairable: NotRequired[bool]
+    """Whether it is about lost work, which `GET /api/v1/work?incident=ID` lists."""
+    changes: NotRequired[list[PriorChange] | None]
+    """The latest edits before it began, newest first. Null unless it is read by its ID."""
     messages: list[SentMessage]
 
 
@@ -6137,7 +6141,7 @@ class Overview(TypedDict):
     failing_total: NotRequired[int]
     """The number of jobs that are failing now."""
     causes: NotRequired[list[FailureCause]]
-    """The 200 jobs that failed last, grouped by their error, the largest group first."""
+    """The 200 jobs that failed last, by their error. Prefer `GET /api/v1/incidents`."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int
@@ -6841,6 +6845,16 @@ class PricedService(TypedDict):
     since: str
     prices: dict[str, PublishedPrice]
     """Prices for call, cpu_second, gib_second and gb_out, where the service charges for them."""
+
+
+class PriorChange(TypedDict):
+    """An edit of a job, or of a secret or connection that it uses."""
+
+    kind: str
+    name: str
+    fields: list[str]
+    by: str
+    at: str
 
 
 class Problem(TypedDict):
@@ -7789,6 +7803,8 @@ class RepairRequest(TypedDict):
     """The exclusive end, in the same forms. Default: now."""
     selection: NotRequired[list[WorkSelection]]
     """Used instead of jobs and a period."""
+    incidents: NotRequired[list[str]]
+    """Instead, the work that these incidents cost."""
     which: NotRequired[Literal["outstanding", "incomplete", "all"]]
     """`outstanding` is failed and missed work. `incomplete` adds the fire times that were
     skipped or never scheduled, and `all` also runs successful ones again.

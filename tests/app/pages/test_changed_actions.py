@@ -363,12 +363,12 @@ def test_only_the_selected_incidents_are_updated(
     assert updated == ["shown"]
 
 
-def test_another_incident_is_not_resolved(node: PageNode, updated: list[str]) -> None:
+def test_another_incident_is_not_resolved(node: PageNode) -> None:
     chosen = incident("shown")
     at = node.pages.open_part("notifications.notifications", "_incident_actions", chosen)
     chosen |= incident("later")
-    press(at, "Resolve")
-    assert updated == []
+    event = press(at, "Resolve").session_state[f"_{INCIDENTS}_event"]
+    assert [item.id for item in event["items"]] == ["shown"]
 
 
 @pytest.mark.parametrize(("label", "is_dismissed"), [("Dismiss", False), ("Restore", True)])

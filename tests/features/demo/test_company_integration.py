@@ -127,7 +127,9 @@ def test_incidents_are_open_and_resolved_but_there_is_no_alarm(node: Node) -> No
 
 def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) -> None:
     app = console.open("overview.overview")
-    assert any(ERROR_LINE in title for title in table_of(app, "attention")["Needs attention"])
+    assert any(
+        ERROR_LINE in cell[1] for cell in table_of(app, "attention").texts("Needs attention")
+    )
     assert "fictional company" in unescaped_texts(app)
     assert len([button for button in app.button if button.label[1:3] == "\\."]) == 5
     press(app, "1\\. See why the backup failed")

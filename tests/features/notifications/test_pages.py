@@ -15,7 +15,7 @@ EMAIL = {"to": "a@example.com, b+c@example.com", "server": "mail.example.com", "
 def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages: Pages) -> None:
     client = pages.client
     at = pages.open("notifications.notifications")
-    at.button_group[0].set_value("Other").run()
+    at.button_group[-1].set_value("Other").run()
     field(at, "Address ∗").set_value("smpt://127.0.0.1")
     press(at, "Save")
     assert "did you mean smtp://?" in unescaped_texts(at)

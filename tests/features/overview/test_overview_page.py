@@ -11,8 +11,10 @@ from app.api.problems import answer
 from engine.core.clock import DAY_US
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
+from engine.state.messages.incidents import RecordIncidents
 from tests.engine.history.events import make_finding
 from tests.features.workflows.test_api import FakeLeader
+from tests.kit.incidents import incident
 from tests.kit.page_node import (
     PageNode,
     press,
@@ -86,7 +88,7 @@ def test_failing_job_needs_attention_until_it_succeeds(
     now_us = node.door.clock.now_us
     monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
     rows = inbox(node)
-    assert rows["Needs attention"][0].endswith("![x](y) is full")
+    assert rows.texts("Needs attention")[0][1].endswith("![x](y) is full")
     assert rows.links("Needs attention") == [("execution", {"id": run})]
 
     node.client.executions.cancel(node.client.jobs.trigger(job["id"])["id"])
@@ -111,17 +113,31 @@ def test_a_job_is_failing_since_its_first_failure_after_a_success(
     assert ends[0][:10] in str(inbox(node).parts("Since"))
 
 
-def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) -> None:
-    errors = {name: f"timed out after {len(name)} ms" for name in ("ann", "bert", "carla")}
-    runs = [
-        failed_run(node, node.create_job(name, enabled=True), error)
-        for name, error in (errors | {"other": "No space left"}).items()
-    ]
+def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: PageNode) -> None:
+    jobs = [node.create_job(name, enabled=True) for name in ("ann", "bert", "other")]
+    node.client.request("PATCH", f"/api/v1/jobs/{jobs[0]['id']}", document={"timeout": "1s"})
+    first_us = node.door.clock.now_us()
+    runs = [failed_run(node, job, "timed out") for job in jobs]
+    shared = incident(
+        jobs=(jobs[0]["id"], jobs[1]["id"]),
+        jobs_total=2,
+        first_us=first_us,
+        opened_us=node.door.clock.now_us(),
+        previous_us=first_us - DAY_US,
+    )
+    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(shared,)))
     rows = inbox(node)
-    names = [cell[1] for cell in rows.texts("Needs attention")]
-    assert names == ["default/carla, default/bert, default/ann", "default/other"]
-    _, params = rows.links("Needs attention")[0]
-    assert table_of(node.pages.open("executions.executions", **params), "runs").ids == runs[2::-1]
+    assert (rows.ids, rows["State"]) == (["inc_1", "default/other"], ["returned", "failed"])
+    assert rows.texts("Needs attention")[0][2].endswith("edited job ann (timeout)")
+    assert rows.texts("Actions")[0] == ["Acknowledge", "Snooze", "Repair"]
+    details = node.pages.open("notifications.notifications", incident="inc_1")
+    assert {*table_of(details, "incident_work").ids} == {*runs[:2]}
+
+    press(inbox(node).act("Snooze", "inc_1"), "Snooze 1 incident")
+    assert inbox(node)["State"] == ["failed", "snoozed"]
+    press(inbox(node).act("Repair", "inc_1"), "Start repair")
+    (repair,) = node.door.store.view.repairs()
+    assert {*repair.items} == {*runs[:2]}
 
 
 def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
@@ -148,7 +164,7 @@ def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     waiting = node.client.jobs.trigger(flow["id"])["id"]
     leader.finish()
     rows = inbox(node)
-    assert rows["State"] == ["alarm", "failed", "approval", "anomaly"]
+    assert rows["State"] == ["new", "failed", "approval", "anomaly"]
     assert rows.links("Needs attention") == [
         ("cluster", {}),
         ("execution", {"id": run}),

@@ -56,6 +56,11 @@ const PARTS = {
       ))}
     </span>
   ),
+  button: ({ text }, start) => (
+    <button class="action" aria-keyshortcuts={text[0]} title={`Key: ${text[0]}`} tabIndex={-1} onClick={() => start(text)}>
+      {text}
+    </button>
+  ),
   switch: ({ text, on, action }, start) => (
     <button
       class="switch"

@@ -11,6 +11,7 @@ export function handleKey(event) {
   const row = event.target.closest("tbody tr")
   if (!row || event.ctrlKey || event.metaKey || event.altKey) return
   const isOnRow = event.target === row
+  const button = [...row.querySelectorAll(".action")].find((action) => action.ariaKeyShortcuts === event.key.toUpperCase())
   if (event.key in ROW_MOVES) {
     focusNeighbour([...row.parentElement.children], row, ROW_MOVES[event.key])
   } else if (event.key in CONTROL_MOVES) {
@@ -19,6 +20,8 @@ export function handleKey(event) {
     row.querySelector("input")?.dispatchEvent(new MouseEvent("click", { shiftKey: event.shiftKey }))
   } else if (event.key === "Enter" && isOnRow) {
     row.querySelector("a")?.click()
+  } else if (button) {
+    button.click()
   } else {
     return
   }

@@ -92,15 +92,31 @@ function incidentCard(incident, pauses) {
   $(".cause", card).textContent = cause;
   const more = total > JOBS_SHOWN ? `, ${total} jobs` : "";
   $(".since", card).textContent = `since ${clock(since)}${more}${by && `, ${by} looks after it`}`;
-  for (const action of ["acknowledge", "resolve"]) {
+  for (const action of ["acknowledge", "snooze", "resolve"]) {
     const button = $(`[name=${action}]`, card);
     button.addEventListener("click", () => act(button, async () => {
       await call("POST", `incidents/${id}/${action}`);
     }));
   }
+  const repair = $("[name=repair]", card);
+  repair.addEventListener("click", () => act(repair, () => startRepair(id)));
+  repair.hidden = !incident.is_repairable;
+  $("[name=snooze]", card).hidden = Boolean(incident.snoozed_until);
+  if (incident.snoozed_until) $(".since", card).append(`, snoozed until ${clock(incident.snoozed_until)}`);
   $("[name=acknowledge]", card).hidden = state !== "open";
   $("ul", card).replaceChildren(...jobs.slice(0, JOBS_SHOWN).map((job) => jobRow(job, pauses)));
   return card;
+}
+
+async function startRepair(incident) {
+  const request = { incidents: [incident], downstream: true };
+  const { items, left_out: leftOut, plan } = await call("POST", "repairs?dry_run=true", request);
+  const omitted = leftOut.length ? ` Left out: ${leftOut.length} (${leftOut[0].reason}).` : "";
+  if (!items.length) return `Nothing can be repaired.${omitted}`;
+  const first = items.slice(0, JOBS_SHOWN).map(({ job, date }) => `${job} for ${date}`).join("\n");
+  if (!confirm(`Runs to start: ${items.length}.${omitted}\n${first}`)) return "";
+  await call("POST", "repairs", { ...request, plan });
+  return "The repair has started.";
 }
 
 function jobRow(job, pauses) {
