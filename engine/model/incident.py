@@ -14,6 +14,7 @@ from typing import Final, Literal
 
 from msgspec import UNSET, UnsetType, field, structs
 
+from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
 from engine.model.workflows.workflow import is_step, workflow_id
@@ -156,6 +157,17 @@ class Incident(Record, frozen=True, kw_only=True):
         if self.resolved_us:
             return "resolved"
         return "acknowledged" if self.acknowledged_us else "open"
+
+    @property
+    def is_repairable(self) -> bool:
+        """Whether the incident is about lost work, and not a pause or rollback that followed."""
+        is_loss = self.kind in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE)
+        return is_loss and not self.key.startswith(("paused", "canary"))
+
+    @property
+    def lost_since_us(self) -> Instant:
+        """The time of the earliest lost work, or an estimate if an earlier release opened it."""
+        return self.first_us or self.opened_us - DAY_US
 
     @property
     def root_jobs(self) -> list[JobId]:

@@ -46,7 +46,6 @@ router = ApiRouter(
 
 JOBS_SHOWN: Final = 100
 SNOOZE_MAX_US: Final = 30 * DAY_US
-_REPAIRABLE: Final = (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE, AlertKind.EXPERIMENT)
 log = structlog.get_logger(__name__)
 
 
@@ -231,7 +230,7 @@ def _incident_response(services: Services, incident: Incident) -> IncidentShape:
         **incident_document(incident, [*names.values()]),
         "namespace": incident.namespace,
         "changes": None,
-        "is_repairable": incident.kind in _REPAIRABLE,
+        "is_repairable": incident.is_repairable,
         "recovered": [name for key, name in names.items() if incident.recovered_us(key)],
         "blocked": [name for key, name in names.items() if incident.is_blocked(key)],
         "first_at": rfc3339(incident.first_us or incident.opened_us),

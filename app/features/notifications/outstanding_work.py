@@ -7,33 +7,32 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from app.features.notifications.excerpts import HISTORY_WAIT_S
-from engine.core.clock import DAY_US
-from engine.core.ids import Instant, JobId
+from engine.core.ids import JobId
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable
+from engine.model.incident import Incident
 from engine.scheduler.run_values import local_date
 from engine.state.view import View
 from engine.timing.zones import find_zone
 
-DAYS: Final = 30
+NAMED_MAX: Final = 10
 WORK_MAX: Final = 10_000
 
 
 class OutstandingWork(NamedTuple):
-    """The jobs that lack work, its local dates or ranges of dates, and the command to repair it."""
+    """The local dates or ranges of dates that lack work, and the command to repair it."""
 
-    jobs: tuple[JobId, ...] = ()
     days: tuple[str, ...] = ()
     command: str = ""
 
 
 def outstanding_work(
-    history: Readable, view: View, job_ids: Collection[JobId], opened_us: Instant
+    history: Readable, view: View, job_ids: Collection[JobId], incident: Incident
 ) -> OutstandingWork:
-    """Return the work that some jobs lack, from `DAYS` before their incident opened. Blocks."""
+    """Return the work that some jobs have lost since their incident began. Blocks."""
     jobs = {job.id: job for job in map(view.job, job_ids) if job}
     history.wait_for(view.applied_index, HISTORY_WAIT_S)
-    periods = dict.fromkeys(jobs, (opened_us - DAYS * DAY_US, view.now_us + 1))
+    periods = dict.fromkeys(jobs, (incident.lost_since_us, view.now_us + 1))
     works = read_work(history, periods, outstanding=True, most=WORK_MAX)
     if not works:
         return OutstandingWork()
@@ -47,6 +46,7 @@ def outstanding_work(
     if len(works) == WORK_MAX:
         days.insert(0, "possibly earlier days")
     # Dependents are named too, because their upstream may have been repaired without them.
-    arguments = shlex.join(sorted(names.values()))
-    command = f"chronosctl repair --since {min(spans)[0]} --downstream {arguments}"
-    return OutstandingWork((*names,), (*days,), command)
+    selection = ["--since", min(spans)[0], *sorted(names.values())]
+    if len(names) > NAMED_MAX:
+        selection = ["--incident", incident.id]
+    return OutstandingWork((*days,), f"chronosctl repair --downstream {shlex.join(selection)}")

@@ -22,6 +22,7 @@ from app.features.notifications.run_facts import RunFacts, read_run_facts
 from app.features.notifications.schemas import IncidentSummary
 from app.features.notifications.sending import NotificationContent, console_page_url
 from app.features.tracing.wiring import trace_url
+from app.features.work.selection import with_downstream
 from app.node.api_services import create_services
 from app.node.context import NodeContext
 from engine.core.clock import rfc3339, to_datetime
@@ -75,7 +76,7 @@ class MessageRenderer:
             )
         if self._is_over and (jobs := self._repairable_jobs()):
             self._outstanding = _optional(
-                lambda: outstanding_work(node.history, node.view, jobs, incident.opened_us),
+                lambda: outstanding_work(node.history, node.view, jobs, incident),
                 OutstandingWork(days=("unknown; see chronosctl run outstanding",)),
             )
         self._runbooks = runbooks(node.view, incident, rules_of(node.view), message)
@@ -116,6 +117,7 @@ class MessageRenderer:
             command=f"ack {incident.id}" if has_slack else "",
             output=layout.output,
             job_name="" if self._is_success else job_name_of(self._view, incident),
+            predates_keys=not (incident.first_us or self._is_success),
             links=tuple(url for _, url in layout.links),
         )
 
@@ -150,8 +152,20 @@ class MessageRenderer:
             "Were blocked" if self._is_over else "Blocked": _listed(
                 [name for key, name in blocked.items() if key not in recovered]
             ),
+            "Also depend on it": _listed([] if self._is_over else self._dependents(failing)),
             "Recovered": _listed([names[key] for key in recovered]),
         }
+
+    def _dependents(self, failing: Sequence[JobId]) -> list[str]:
+        """Return the jobs that may yet be blocked, which would cause no further message."""
+        lost = {*self._repairable_jobs()}.intersection(map(workflow_id, failing))
+        jobs = with_downstream(
+            self._view,
+            filter(None, map(self._view.job, lost)),
+            lambda job: job.enabled and job.namespace == self._incident.namespace,
+        )
+        others = (job for job in jobs if job.id not in lost and job.id not in self._names)
+        return sorted(f"{job.namespace}/{job.name}" for job in others)
 
     def _run_rows(self, facts: RunFacts) -> dict[str, str]:
         inputs = ", ".join(f"{name}={value}" for name, value in facts.inputs.items())
@@ -207,9 +221,8 @@ class MessageRenderer:
                 ("Trace", trace_url(self._node, run) if has_trace else ""),
                 ("Acknowledge", api + answer if api and answer else ""),
             ]
-        if jobs := self._outstanding.jobs if self._is_over else self._repairable_jobs():
-            query = {"repair": jobs[0]} if len(jobs) == 1 else {"work_view": "List"}
-            links.append(("Repair", console_page_url(console, "work", **query)))
+        if self._outstanding.command if self._is_over else self._repairable_jobs():
+            links.append(("Repair", console_page_url(console, "notifications", repair=incident.id)))
         return links
 
     def _document(self, facts: RunFacts, link: str) -> Document:
@@ -258,7 +271,7 @@ class MessageRenderer:
 
     def _repairable_jobs(self) -> Sequence[JobId]:
         """Return the jobs whose work the incident may have lost. A step's is its workflow's."""
-        if self._incident.kind not in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE):
+        if not self._incident.is_repairable:
             return ()
         jobs = (
             job.id

@@ -48,7 +48,7 @@ def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instan
             execution_id=run.id,
             workflows=workflows_of(view, job, run),
             work=(parent or run).full_context.work,
-            work_us=run.full_context.work_us,
+            work_us=run.full_context.fire_us,
         )
     if loss and alert.kind is not AlertKind.EXPERIMENT:
         return alert._replace(losses=loss.count)

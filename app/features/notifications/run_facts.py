@@ -88,7 +88,7 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         user=options.get("user", ""),
         command=shown_command(options.get("run", "")),
         url=target.geturl() if has_url else "",
-        date=local_date(find_zone(zone), context.work_us) if context.work_us else "",
+        date=local_date(find_zone(zone), context.fire_us) if context.fire_us else "",
         timezone=zone,
         inputs={name: _input(name, value) for name, value in inputs.items()},
         step=part.node if part else "",

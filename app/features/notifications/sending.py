@@ -82,6 +82,7 @@ class NotificationContent(NamedTuple):
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
             come from users and targets and must be escaped.
         is_test: whether a user is testing the channel.
+        predates_keys: an earlier release opened the incident, without giving Apprise its ID.
         attachments: files for the channels that can carry them.
         html: `text` as an HTML document, or "".
     """
@@ -101,6 +102,7 @@ class NotificationContent(NamedTuple):
     is_test: bool = False
     attachments: tuple[Attachment, ...] = ()
     html: str = ""
+    predates_keys: bool = False
 
     @property
     def operation(self) -> Operation:

@@ -13,7 +13,6 @@ from app.api.job_lookup import find_job
 from app.api.problems import invalid, not_found
 from app.features.work.schemas import RepairRequest
 from app.node.services import Services
-from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
@@ -69,7 +68,7 @@ def incident_periods(view: View, identities: Iterable[str], now_us: Instant) -> 
     for identity in identities:
         if (incident := view.incident(identity)) is None:
             raise not_found("incident", identity, "list them with chronosctl alert incident list")
-        period = incident.first_us or incident.opened_us - DAY_US, now_us + 1
+        period = incident.lost_since_us, now_us + 1
         for job_id in filter(view.job, map(workflow_id, incident.jobs)):
             periods[job_id] = min(period, periods.get(job_id, period))
     return periods

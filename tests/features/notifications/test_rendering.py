@@ -7,8 +7,10 @@ import pytest
 from msgspec import structs
 
 from app.features.notifications import rendering
+from app.features.notifications.outstanding_work import NAMED_MAX
 from engine.model.incident import AffectedJob, AlertKind, NotificationReason
 from engine.scheduler.workflows import plan_workflows
+from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.jobs import CreateJobs
 from tests.features.logs.test_api import Node
 from tests.kit.access import ADMIN, bearer, config_with_auth
@@ -139,7 +141,7 @@ async def test_a_message_links_to_the_console_and_to_the_runbook_of_its_rule(tmp
         "http://ops/a",
         "http://traces/exe_1",
         f"http://api{note.answer}",
-        "http://c/work?repair=job_a",
+        "http://c/notifications?repair=inc_1",
     )
     assert all(link in note.text and link in note.html for link in note.links)
 
@@ -184,11 +186,23 @@ async def test_the_last_message_has_one_command_that_repairs_all_jobs(pipeline, 
     pipeline.failing = {"extract/11", "unrelated/12", *(f"{name}/12" for name in names)}
     pipeline.run_until("13 09:00")
     pipeline.failing.clear()
-    record = about(pipeline.door, *names, "extract", resolved_us=2)
+    record = about(pipeline.door, *names, "extract", first_us=1, resolved_us=2)
     text = (await render(pipeline.door, record, RESOLVED)).text
     assert "Still to repair: 2027-03-11, 2027-03-12\n" in text
     words = shlex.split(text.splitlines()[-1])
-    assert words[:5] == ["chronosctl", "repair", "--since", "2027-03-11", "--downstream"]
-    await pipeline.repair(*words[5:], since=words[3], downstream=True)
+    if len(names) > NAMED_MAX:
+        assert words == ["chronosctl", "repair", "--downstream", "--incident", record.id]
+        pipeline.door.store.apply(RecordIncidents(epoch=pipeline.view.epoch, incidents=(record,)))
+        await pipeline.repair(incidents=[record.id], downstream=True)
+    else:
+        assert words[:5] == ["chronosctl", "repair", "--downstream", "--since", "2027-03-11"]
+        await pipeline.repair(*words[5:], since=words[4], downstream=True)
     assert await pipeline.outstanding() == ["unrelated/12"]
     assert "repair" not in (await render(pipeline.door, record, RESOLVED)).text
+
+
+async def test_the_first_message_names_the_jobs_that_may_be_blocked(pipeline):
+    await pipeline.add_chain()
+    record = about(pipeline.door, "extract", namespace="default")
+    text = (await render(pipeline.door, record)).text
+    assert "Also depend on it: default/load, default/report\n" in text

@@ -89,7 +89,7 @@ def send(address: str, note: NotificationContent) -> None:
 def _calls(address: str, note: NotificationContent) -> list[tuple[str, str]]:
     """Return the addresses and Apprise's message types that carry out a notification."""
     service = on_call_service(address)
-    if service is None:
+    if service is None or (service.key and note.predates_keys and not note.is_test):
         return [(address, "success" if note.news is NotificationReason.RESOLVED else "failure")]
     closing = []
     if service.key:  # of two parameters with one name, Apprise uses the last
@@ -160,8 +160,9 @@ def _notify(order: _AppriseRequest) -> str:
     service = apprise.Apprise()
     if not service.add(order.address):
         return _UNKNOWN_ADDRESS
-    if order.kind == "success" and order.address.lower().startswith(("opsgenie:", "jira:")):
-        return _close_by_alias(service[0], order.body)
+    plugin: Any = service[0]
+    if order.kind == "success" and plugin.secure_protocol in ("opsgenie", "jira") and plugin.alias:
+        return _close_by_alias(plugin, order.body)
     errors = ["the service did not accept the message"]
     is_sent = service.notify(
         title=order.title,
