@@ -103,14 +103,16 @@ def _review_edit(suspect: Suspect) -> Recommendation:
 def advise_retries(history: JobHistory) -> tuple[RetryAdvice, Gain]:
     """Recommend a retry policy from a job's retries or, if it has none, from its reruns."""
     job, runs = history.job, history.all_runs
-    failed, repaired = int(runs.failed.sum()), int((runs.failed & history.is_repaired).sum())
+    edges = np.diff(runs.failed.astype(int), prepend=0, append=0)
+    streaks = int(np.count_nonzero(edges > 0))
+    # An outage that lasted until the next run would also have outlasted any retry.
+    repaired = int(((edges[:-1] > 0) & (edges[1:] < 0) & history.is_repaired).sum())
     needs_retries = job.retry_policy.max_attempts == 1 and job.may_repeat
-    if needs_retries and repaired >= MIN_REPAIRED_RUNS and 2 * repaired >= failed:
-        reason = f"{repaired} of {failed} failed runs succeeded when they were rerun unchanged"
+    if needs_retries and repaired >= MIN_REPAIRED_RUNS and 2 * repaired >= streaks:
+        reason = f"{repaired} of {streaks} separate failures were fixed by an unchanged rerun"
         advice = RetryAdvice(policy=FIRST_RETRIES, recoveries=(), reason=reason)
-        return advice, Gain(failures=round(repaired / months(runs)))
+        return advice, Gain(failures=round(repaired / max(1, months(runs))))
     advice = suggest_retry(runs, job.retry_policy, MIN_RETRIED_RUNS)
-    streaks = int(np.count_nonzero(np.diff(runs.failed.astype(int), prepend=0) > 0))
     is_cut = advice.policy and advice.policy.max_attempts < job.retry_policy.max_attempts
     if is_cut and streaks < MIN_RETRIED_RUNS:  # no retry outlasts an outage
         reason = f"the failures fall into {counted(streaks, 'outage')}, too few to judge retries by"

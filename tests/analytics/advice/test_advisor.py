@@ -189,6 +189,14 @@ def test_retries_are_recommended_if_reruns_succeed_and_the_guarantee_allows_them
     }
 
 
+def test_the_reruns_of_one_outage_are_no_reason_to_retry():
+    runs = replace(runs_at([2]), failed=NIGHTS // 6 == 3)
+    job = history_of(
+        "a", "0 2 * * *", runs, retry_policy=RetryPolicy(max_attempts=1), may_repeat=True
+    )
+    assert not advice(replace(job, is_repaired=runs.failed), part="retry")
+
+
 def test_one_outage_is_no_reason_to_stop_retrying():
     for is_failed, titles in ((NIGHTS // 20 % 3 == 1, []), (NIGHTS % 4 == 0, ["stop retrying"])):
         runs = replace(runs_at([2]), failed=is_failed, attempts=np.where(is_failed, 3, 1))
