@@ -45,7 +45,7 @@ def anomaly_type(finding: Finding) -> AnomalyType:
     if finding.metric:
         return "metric"
     if finding.detector in LEVEL_DETECTORS:
-        return "slowdown" if _is_above(finding) else "speedup"
+        return "slowdown" if is_above(finding) else "speedup"
     if finding.signal == "failures":
         return "failures"
     return "irregular" if finding.signal == "cadence" else "outlier"
@@ -156,7 +156,8 @@ def _kind(finding: Finding) -> tuple[AnomalyType, str, bool]:
     return anomaly_type(finding), finding.unit, is_sustained(finding)
 
 
-def _is_above(finding: Finding) -> bool:
+def is_above(finding: Finding) -> bool:
+    """Return whether an anomaly's value is too high, rather than too low."""
     if finding.metric and not finding.low < finding.value < finding.high:
         return finding.value >= finding.high
     # The nearer edge of the expected range, on a log scale, also fits an anomaly that has ended.
@@ -165,10 +166,10 @@ def _is_above(finding: Finding) -> bool:
 
 def _is_more_extreme(detected: Finding, judged: Finding) -> bool:
     assert judged.feedback is not None
-    if _is_above(detected) != _is_above(judged):
+    if is_above(detected) != is_above(judged):
         return True
     margin = MARGINS[judged.feedback]
-    if _is_above(judged):
+    if is_above(judged):
         return detected.value > judged.value * margin
     return detected.value < judged.value / margin
 

@@ -1,177 +1,167 @@
-"""Detects jobs that fail together more often than chance, and names their common cause."""
+"""Detects jobs that fail with one cause at the same time, however far apart they start."""
 
 from __future__ import annotations
 
 import math
-import re
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final, NamedTuple
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from analytics.models.formatting import format_with_unit
-from engine.core.ids import ExecutionId, Instant, JobId, finding_id
+from analytics.anomaly_groups import by_job
+from analytics.feedback import is_same_episode
+from analytics.findings import resolved
+from engine.core.clock import DAY_US, HOUR_US
+from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
+from engine.model.runs.cause import Cause
+
+if TYPE_CHECKING:
+    from engine.history.export.reader import FailureRow
 
 NAME: Final = "shared_failure"
 TITLE: Final = "Shared failure"
-EXPLANATION: Final = (
-    "Several jobs that share a target or a dependency failed in the same 15-minute "
-    "intervals, far more often than chance would explain."
-)
-LOOKBACK_US: Final = 30 * 86_400_000_000
-BIN_US: Final = 900_000_000
-QUIET_BINS: Final = 2
-"""Number of 15-minute intervals without a shared failure after which an episode ends."""
-
+EXPLANATION: Final = "Several jobs were failing with the same cause at the same time."
+LOOKBACK_US: Final = 30 * DAY_US
+QUIET_US: Final = HOUR_US
+"""A job that fails again within this time has not recovered."""
 CHANCE_MAX: Final = 1e-9
 RATE_MIN: Final = 0.005
 """Minimum assumed failure rate of a job: one in 200 runs."""
 
-_HOST: Final = re.compile(
-    r"(?<![\w.>-])[a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*\.[a-z][a-z0-9-]+\b(?![.<]\w)"
-)
 
+class _Streak(NamedTuple):
+    """A job's failures with one cause up to its next success, and how often it fails otherwise."""
 
-class Failure(NamedTuple):
-    """A scheduled run that failed. `host` is its job's target host, or empty if it has none."""
-
-    job_id: JobId
-    execution_id: ExecutionId
-    at_us: Instant
-    cause: str
-    host: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class _Episode:
-    key: str
-    group: int
-    jobs: frozenset[JobId]
-    failures: tuple[Failure, ...]
-    log_chance: float
-
-    @property
-    def is_cause(self) -> bool:
-        return self.key == self.failures[0].cause
-
-    @property
-    def first_us(self) -> Instant:
-        return self.failures[0].at_us
-
-    @property
-    def last_us(self) -> Instant:
-        return self.failures[-1].at_us
+    failures: list[FailureRow]
+    usual_rate: float
 
 
 def shared_failures(
-    failures: Sequence[Failure],
-    rates: Mapping[JobId, float],
-    names: Mapping[JobId, str],
-    now_us: Instant,
+    failures: Sequence[FailureRow],
+    run_counts: Mapping[JobId, int],
     namespaces: Mapping[JobId, str],
-) -> Iterator[tuple[Finding, frozenset[JobId]]]:
-    """Yield one anomaly for each episode of shared failures, with the affected jobs.
+    servers: Mapping[JobId, str],
+    now_us: Instant,
+) -> Iterator[Finding]:
+    """Yield an anomaly for each job of each outage. Those of one outage have the same `group`.
 
     Args:
-        failures: the failed runs of the last 30 days.
-        rates: each job's overall failure rate.
-        names: job names by ID. Jobs that are not listed are ignored.
-        now_us: the current time. An episode is over one hour after its last failure.
-        namespaces: the namespace of each named job. An anomaly names its jobs and their causes, so
-            it never spans namespaces.
+        failures: the failed runs of a period, oldest first.
+        run_counts: the number of each job's runs in that period.
+        namespaces: each job's namespace. Jobs that are not listed are ignored.
+        servers: the server of each job that calls one.
+        now_us: the current time.
     """
-    groups: dict[tuple[str, str], list[Failure]] = defaultdict(list)
-    for failure in sorted(failures, key=lambda item: (item.at_us, item.job_id)):
-        if failure.job_id in names:
-            for key in _grouping_keys(failure):
-                groups[namespaces[failure.job_id], key].append(failure)
-    episodes = [
-        episode
-        for (_, key), members in groups.items()
-        for episode in _episodes(key, members, rates)
-    ]
-    # Prefer the most specific key: the cause of two jobs explains more than a host that all use.
-    episodes.sort(key=lambda item: (item.group, item.log_chance, item.is_cause, item.key))
-    reported: list[_Episode] = []
-    for episode in episodes:
-        if not any(_is_same_episode(episode, other) for other in reported):
-            reported.append(episode)
-            namespace = namespaces[episode.failures[0].job_id]
-            yield _finding(episode, namespace, names, now_us), episode.jobs
-
-
-def _grouping_keys(failure: Failure) -> set[str]:
-    """Return what a failure can share with others: its cause, its target and the hosts it names."""
-    return {failure.cause, failure.host, *_HOST.findall(failure.cause)} - {""}
-
-
-def _episodes(
-    key: str, failures: Sequence[Failure], rates: Mapping[JobId, float]
-) -> Iterator[_Episode]:
-    group = len({failure.job_id for failure in failures})
-    bins: dict[int, list[Failure]] = defaultdict(list)
+    failure_counts = Counter(failure.job_id for failure in failures)
+    by_streak: dict[tuple[str, JobId, Instant | None], list[FailureRow]] = defaultdict(list)
     for failure in failures:
-        bins[failure.at_us // BIN_US].append(failure)
-    together = [
-        index for index, in_bin in bins.items() if len({failure.job_id for failure in in_bin}) > 1
-    ]
-    start = 0
-    for end in range(1, len(together) + 1):
-        if end < len(together) and together[end] - together[end - 1] <= QUIET_BINS:
-            continue
-        episode_bins = [bins[index] for index in together[start:end]]
-        start = end
-        chance = sum(
-            _log_chance({failure.job_id for failure in in_bin}, group, rates)
-            for in_bin in episode_bins
+        job, server = failure.job_id, servers.get(failure.job_id, "")
+        cause = Cause(failure.cause, failure.cause_line)
+        if job in namespaces and cause.masked and (server or cause.is_explained):
+            key = f"{namespaces[job]}/{server}/{cause.masked}"
+            by_streak[key, job, failure.recovered_us].append(failure)
+    by_cause: dict[str, list[_Streak]] = defaultdict(list)
+    for (key, job, _), own in by_streak.items():
+        rate = (failure_counts[job] - len(own)) / max(run_counts[job], failure_counts[job])
+        by_cause[key].append(_Streak(own, max(RATE_MIN, rate)))
+    for key, streaks in by_cause.items():
+        for outage in _outages(streaks):
+            yield from _findings(key, outage, now_us)
+
+
+def _outages(streaks: Sequence[_Streak]) -> Iterator[list[FailureRow]]:
+    """Yield the failures of each period in which too many streaks overlap to be chance."""
+    jobs = len({streak.failures[0].job_id for streak in streaks})
+    outages: list[set[int]] = []
+    last_us = 0
+    for indexes in _overlapping(streaks):
+        together = [streaks[index] for index in indexes]
+        if len(together) > 1 and _log_chance(together, jobs) <= math.log(CHANCE_MAX):
+            first_us = min(streak.failures[0].at_us for streak in together)
+            if not outages or first_us > last_us + QUIET_US:
+                outages.append(set())
+            outages[-1] |= indexes
+            last_us = max(last_us, *(streak.failures[-1].at_us for streak in together))
+    for outage in outages:
+        yield [failure for index in sorted(outage) for failure in streaks[index].failures]
+
+
+def _overlapping(streaks: Sequence[_Streak]) -> Iterator[set[int]]:
+    """Yield the indexes of each largest set of simultaneous streaks, which are sorted by start."""
+    ends_us = [streak.failures[0].recovered_us or math.inf for streak in streaks]
+    current: set[int] = set()
+    first_end_us = math.inf
+    for index, streak in enumerate(streaks):
+        if (start_us := streak.failures[0].at_us) >= first_end_us:
+            yield current
+            current = {other for other in current if ends_us[other] > start_us}
+            first_end_us = min((ends_us[other] for other in current), default=math.inf)
+        current.add(index)
+        first_end_us = min(first_end_us, ends_us[index])
+    yield current
+
+
+def _log_chance(streaks: Sequence[_Streak], jobs: int) -> float:
+    """Return a bound on the log probability of these streaks, among `jobs` independent jobs."""
+    # One broken job must not turn every stray failure of another into an outage.
+    runs_max = sorted(len(streak.failures) for streak in streaks)[-2]
+    alone = sum(min(len(failures), runs_max) * math.log(rate) for failures, rate in streaks)
+    return alone + math.log(max(1, math.comb(jobs, len(streaks))))
+
+
+def _findings(key: str, outage: Sequence[FailureRow], now_us: Instant) -> Iterator[Finding]:
+    """Yield an anomaly for each job of an outage, and another whenever it relapses."""
+    episodes: dict[JobId, list[list[FailureRow]]] = defaultdict(list)
+    for failure in outage:
+        own = episodes[failure.job_id]
+        if not own or _has_recovered(own[-1][-1], failure.at_us):
+            own.append([])
+        own[-1].append(failure)
+    for failures in (episode for own in episodes.values() for episode in own):
+        first, last = failures[0], failures[-1]
+        finding = Finding(
+            id=finding_id(first.job_id, NAME, first.execution_id),
+            job_id=first.job_id,
+            detector=NAME,
+            signal="failures",
+            first_us=first.at_us,
+            last_us=last.at_us,
+            runs=len(failures),
+            score=float(len(episodes)),
+            value=float(len(episodes)),
+            low=0.0,
+            high=1.0,
+            unit="jobs",
+            execution_id=last.execution_id,
+            evidence=last.cause_line,
+            group=finding_id(key, NAME, str(outage[0].at_us)),
         )
-        if chance <= math.log(CHANCE_MAX):
-            flat = tuple(failure for in_bin in episode_bins for failure in in_bin)
-            yield _Episode(key, group, frozenset(failure.job_id for failure in flat), flat, chance)
+        is_over = _has_recovered(last, now_us) or last.at_us < now_us - LOOKBACK_US
+        yield resolved(finding) if is_over else finding
 
 
-def _log_chance(jobs: set[JobId], group: int, rates: Mapping[JobId, float]) -> float:
-    """Return the log probability that this many of a group's jobs fail in one interval.
+def _has_recovered(failure: FailureRow, at_us: Instant) -> bool:
+    return max(failure.recovered_us or math.inf, failure.at_us + QUIET_US) <= at_us
 
-    Failures are assumed to be independent, and the result is a union bound.
+
+def without_repeats(
+    findings: Iterable[Finding],
+    shared: Sequence[Finding],
+    recorded: Mapping[JobId, Sequence[Finding]],
+) -> Iterator[Finding]:
+    """Put each job's failure spike into the group of the shared failure with which it ends.
+
+    A spike with no other failures is left out or, if it is already recorded, ends with that one.
     """
-    alone = sum(math.log(max(RATE_MIN, rates.get(job, 1.0))) for job in jobs)
-    return min(0.0, alone + math.log(math.comb(group, len(jobs))))
-
-
-def _is_same_episode(episode: _Episode, other: _Episode) -> bool:
-    overlaps = (
-        episode.first_us <= other.last_us + BIN_US and other.first_us <= episode.last_us + BIN_US
-    )
-    return overlaps and bool(episode.jobs & other.jobs)
-
-
-def _finding(
-    episode: _Episode, namespace: str, names: Mapping[JobId, str], now_us: Instant
-) -> Finding:
-    first = episode.failures[0]
-    over = now_us - episode.last_us > 4 * BIN_US
-    jobs = sorted(names[job] for job in episode.jobs)
-    named = ", ".join(jobs[:-1]) + f" and {jobs[-1]}"
-    lasted = format_with_unit((episode.last_us - episode.first_us + BIN_US) / 1e6, "s")
-    runs = len(episode.failures)
-    return Finding(
-        id=finding_id(f"{namespace}/{episode.key}", NAME, str(first.at_us // BIN_US)),
-        job_id=first.job_id,
-        detector=NAME,
-        signal="failures",
-        first_us=episode.first_us,
-        last_us=episode.last_us,
-        runs=runs,
-        score=round(episode.log_chance / math.log(CHANCE_MAX), 3),
-        value=float(len(jobs)),
-        low=0.0,
-        high=1.0,
-        unit="jobs",
-        execution_id=first.execution_id,
-        evidence=f"{episode.key}: {named} failed together, {runs} runs in {lasted}",
-        state=FindingState.RESOLVED if over else FindingState.OPEN,
-        by="analyst" if over else "",
-        note="no shared failures for an hour" if over else "",
-    )
+    outages = by_job(shared)
+    for finding in findings:
+        own = outages[finding.job_id] if finding.detector == "failure_spike" else ()
+        outage = next((o for o in own if o.first_us <= finding.last_us <= o.last_us), None)
+        if outage is None:
+            yield finding
+        elif finding.first_us < outage.first_us:
+            yield replace(finding, group=outage.group)
+        elif any(is_same_episode(old, finding) for old in recorded.get(finding.job_id, ())):
+            is_over = outage.state is FindingState.RESOLVED
+            yield replace(resolved(finding) if is_over else finding, group=outage.group)

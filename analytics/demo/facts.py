@@ -109,7 +109,6 @@ DEPENDENT: Final = DemoJob(
 OUTAGES: Final = ((12, 9 * 60, 120), (37, 22 * 60, 180), (71, 13 * 60, 90))
 """Outages as (day, start minute of the day, length in minutes). Every run due in one fails."""
 CAUSE_ERROR: Final = "connection refused: ledger.internal"
-DEPENDENT_ERROR: Final = "HTTP 502: ledger.internal does not answer"
 
 WEEKEND: Final = DemoJob(
     name="traffic-rollup",

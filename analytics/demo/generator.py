@@ -187,7 +187,7 @@ def _is_weekend(epoch_day: Ints) -> Bools:
 
 def _error_messages(job: DemoJob, failing: Floats) -> list[str]:
     """Return the error message that a failure at each fire time would have."""
-    planted = {facts.CAUSE: facts.CAUSE_ERROR, facts.DEPENDENT: facts.DEPENDENT_ERROR}.get(job)
+    planted = facts.CAUSE_ERROR if job in (facts.CAUSE, facts.DEPENDENT) else None
     return [planted if planted and chance >= 1 else _GENERIC_ERROR for chance in failing]
 
 

@@ -65,6 +65,7 @@ class Finding:
         feedback: a user's judgement. An anomaly with feedback does not expire.
         repeats: how often the event repeats, if the feedback is that it was expected.
         metric: the metric that was unusual, such as `rows` or `cpu_ms`, if the signal is `metric`.
+        group: the ID under which it is listed with the like anomalies of other jobs, if any.
     """
 
     id: str
@@ -90,6 +91,7 @@ class Finding:
     feedback: Feedback | None = None
     repeats: Recurrence | None = None
     metric: str = ""
+    group: str = ""
 
     def ended_before(self, before_us: Instant) -> bool:
         """Return whether the anomaly is resolved, and was last seen or imported before a time."""

@@ -116,6 +116,7 @@ class Rules:
         self.reserves_worker_names: Final = level >= 5
 
         # Not released yet.
+        self.groups_anomalies: Final = level >= 6
         self.groups_incidents_by_cause: Final = level >= 6
         self.hands_over_calendar_edits: Final = level >= 6
         self.keeps_behavior_of_stored_jobs: Final = level >= 6

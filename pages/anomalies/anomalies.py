@@ -220,7 +220,7 @@ def _list(
     """Show the ranked anomalies. The URL names the chosen one."""
 
     def summary(anomaly: types.Finding) -> Cell:
-        name = text(anomaly["job_name"], Link("", {CHOSEN: anomaly["id"], DETECTOR: ""}))
+        name = text(_jobs(anomaly), Link("", {CHOSEN: anomaly["id"], DETECTOR: ""}))
         state = [] if anomaly["state"] == "open" else [badge(feedback.state_label(anomaly), "gray")]
         kind = badge(*TYPES[anomaly.get("type", "outlier")])
         if anomaly.get("harm") == "low":
@@ -237,7 +237,7 @@ def _list(
         [Column("Most harmful first", summary, style="prose")],
         key=TABLE,
         noun="anomaly",
-        identify=itemgetter("id", "job_name"),
+        identify=lambda anomaly: (anomaly["id"], _jobs(anomaly)),
         actions=actions if console.may("finding:update") else [],
         filters=filters,
         current=chosen,
@@ -252,11 +252,16 @@ def _change_many(console: Console, change: Change, items: list[Item]) -> Result 
     return confirm_each(console, items, request, noun="anomaly", verb=verb, past=past)
 
 
+def _jobs(anomaly: types.Finding) -> str:
+    others = {member["job_id"] for member in anomaly.get("members", ())} - {anomaly["job_id"]}
+    return anomaly["job_name"] + (f" and {counted(len(others), 'other job')}" if others else "")
+
+
 def _name(anomaly: types.Finding) -> str:
     """Return an anomaly's job with badges for its type and, unless it is open, its state."""
     label, color = TYPES[anomaly.get("type", "outlier")]
     state = "" if anomaly["state"] == "open" else f" :gray-badge[{feedback.state_label(anomaly)}]"
-    return f"**{plain(anomaly['job_name'])}** :{color}-badge[{label}]{state}"
+    return f"**{plain(_jobs(anomaly))}** :{color}-badge[{label}]{state}"
 
 
 def _linked(console: Console, identity: str) -> None:
@@ -283,9 +288,33 @@ def _show_anomaly(console: Console, identity: str) -> None:
             data = detector_chart(console, finding["job_id"], finding)
         _affected_runs(console, finding, affected)
         _actions(console, finding)
+        if members := finding.get("members"):
+            _members(console, finding, members)
     if data:
         detector_choice(data)
-    comments(console, f"finding/{finding['id']}", finding["namespace"])
+    subject = members[0] if members else finding  # a group has no record of its own
+    comments(console, f"finding/{subject['id']}", finding["namespace"])
+
+
+def _members(console: Console, group: types.Finding, members: list[types.AnomalyMember]) -> None:
+    st.caption(
+        f"The chart and runs are those of {plain(group['job_name'])}. Responses apply to all jobs."
+    )
+    columns: list[Column[types.AnomalyMember]] = [
+        Column("Job", lambda row: text(row["job_name"], Link("anomalies", {"finding": row["id"]}))),
+        Column("State", lambda row: badge(row["state"], "gray")),
+        Column("Evidence", itemgetter("evidence"), style="prose"),
+    ]
+    table(
+        console,
+        members,
+        columns,
+        key="members",
+        noun="anomaly",
+        identify=itemgetter("id", "job_name"),
+        filters=group["id"],
+        page_size=10,
+    )
 
 
 def _summary(console: Console, finding: types.Finding) -> None:
@@ -358,6 +387,10 @@ def _actions(console: Console, finding: types.Finding) -> None:
             console.go("job", id=finding["job_id"])
         if st.button("Permalink", icon=":material/link:", type="tertiary", key="finding_link"):
             console.go("anomalies", finding=finding["id"])
+        if (group := finding.get("group_id", "")) not in ("", finding["id"]) and st.button(
+            "Open group", icon=":material/stacks:", type="tertiary", key="finding_group"
+        ):
+            console.go("anomalies", finding=group)
         if finding["imported"]:
             st.caption("Imported: this cluster has no such job.")
 

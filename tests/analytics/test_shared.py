@@ -1,89 +1,72 @@
-"""Tests that correlated failures of several jobs are reported as one anomaly."""
+"""Tests which failures of several jobs are one outage."""
 
-from __future__ import annotations
+from collections import defaultdict
 
 import numpy as np
+import pytest
 
+from analytics.anomaly_groups import by_group, combined
 from analytics.demo import facts
-from analytics.shared_failures import BIN_US, Failure, shared_failures
-from engine.core.clock import DAY_US, MINUTE_US
-from tests.kit.demo import demo_failures
+from analytics.shared_failures import shared_failures
+from engine.core.clock import DAY_US, HOUR_US
+from engine.history.export.reader import FailureRow
+from engine.model.runs.cause import Cause
+from tests.kit.demo import demo_outages
 
-END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
-DAYS = 30
-
-
-def shop(names: dict[str, str]) -> dict[str, str]:
-    """Put all jobs into one namespace."""
-    return dict.fromkeys(names, "shop")
+NO_DATABASE = "could not connect to server at warehouse port 5432"
+JOBS = "abcdefgh"
 
 
-def test_ledger_outage_is_one_anomaly_naming_the_host_and_both_jobs() -> None:
-    failures, rates, names = demo_failures(END, DAYS)
-    ((finding, jobs),) = shared_failures(failures, rates, names, END, shop(names))
-    assert jobs == {facts.CAUSE.name, facts.DEPENDENT.name}
-    assert finding.evidence.startswith("ledger.internal: ledger-sync and payments-sync failed")
-    day, minute, length = facts.OUTAGES[-1]
-    assert finding.first_us == END - (facts.DAYS - day) * DAY_US + minute * MINUTE_US
-    assert finding.runs == 2 * length // 15
+def failure(job, at_us, line=NO_DATABASE, recovered_us=None):
+    return FailureRow(job, f"exe_{at_us}", at_us, *Cause.of_line(line), recovered_us)
 
 
-def test_independent_failures_are_not_correlated() -> None:
-    names = {f"job_{number}": f"job-{number}" for number in range(10)}
-    rates = dict.fromkeys(names, 0.02)
-    for seed in range(50):
-        chance = np.random.default_rng(seed)
-        failures = [
-            Failure(job, f"exe_{job}_{index}", int(index) * BIN_US, "HTTP 500", "target.example")
-            for job in names
-            for index in np.flatnonzero(chance.random(1000) < rates[job])
-        ]
-        assert list(shared_failures(failures, rates, names, END, shop(names))) == []
-
-
-def test_always_failing_jobs_are_not_correlated() -> None:
-    names = {"job_a": "a", "job_b": "b"}
-    failures = [
-        Failure(job, f"exe_{job}_{index}", index * BIN_US, "HTTP 500", "target.example")
-        for job in names
-        for index in range(100)
-    ]
-    assert list(shared_failures(failures, dict.fromkeys(names, 1.0), names, END, shop(names))) == []
-
-
-def test_host_outage_names_the_host_and_its_jobs() -> None:
-    names = {"job_a": "a", "job_b": "b", "job_c": "c"}
-    failures = [
-        Failure(job, f"exe_{job}_{index}", index * BIN_US, "HTTP 503", "shop.example")
-        for job in names
-        for index in range(100, 104)
-    ]
-    ((finding, _),) = shared_failures(
-        failures, dict.fromkeys(names, 0.01), names, 104 * BIN_US, shop(names)
+def outages(failures, runs=30, namespaces=(), servers=()):
+    failures = sorted(failures, key=lambda row: row.at_us)
+    namespaces = dict.fromkeys(JOBS, "shop") | dict(namespaces)
+    found = shared_failures(
+        failures, defaultdict(lambda: runs), namespaces, dict(servers), 3 * DAY_US
     )
-    assert finding.evidence == "shop.example: a, b and c failed together, 12 runs in 60.0 min"
-    assert finding.state == "open"
+    return [combined(members) for members in by_group(found).values()]
 
 
-def test_each_namespace_gets_its_own_shared_failure() -> None:
-    names = {f"{team}{number}": f"{team}-{number}" for team in ("red", "blue") for number in "12"}
-    namespaces = {job: job[:-1] for job in names}
+def test_the_demo_has_one_recent_outage():
+    assert demo_outages(20_783 * DAY_US, 30) == [{facts.CAUSE.name, facts.DEPENDENT.name}]
+
+
+@pytest.mark.parametrize(("nights", "apart_us"), [(1, 0), (3, 0), (3, 2 * HOUR_US)])
+def test_one_cause_is_one_open_anomaly_however_far_apart_jobs_start(nights, apart_us):
     failures = [
-        Failure(job, f"exe_{job}_{index}", index * BIN_US, "HTTP 503", "shop.example")
-        for job in names
-        for index in range(100, 104)
+        failure(job, night * DAY_US + index * apart_us)
+        for index, job in enumerate(JOBS)
+        for night in range(nights)
     ]
-    found = list(shared_failures(failures, dict.fromkeys(names, 0.01), names, END, namespaces))
-    assert sorted(sorted(jobs) for _, jobs in found) == [["blue1", "blue2"], ["red1", "red2"]]
-    assert len({finding.id for finding, _ in found}) == 2
+    [outage] = outages(failures, runs=nights)
+    assert outage.evidence == f"8 jobs failed: {NO_DATABASE}"
+    assert (outage.state, outage.runs) == ("open", 8 * nights)
 
 
-def test_jobs_with_different_targets_are_grouped_by_their_cause() -> None:
-    names = {"job_a": "a", "job_b": "b", "job_c": "c"}
-    failures = [
-        Failure(job, f"exe_{job}_{index}", index * BIN_US, "cannot write <path>: disk full", job)
-        for job in names
-        for index in range(100, 104)
-    ]
-    ((finding, _),) = shared_failures(failures, dict.fromkeys(names, 0.01), names, END, shop(names))
-    assert finding.evidence.startswith("cannot write <path>: disk full: a, b and c failed together")
+@pytest.mark.parametrize("scope", ["namespaces", "servers"])
+def test_namespaces_and_servers_have_their_own_outages(scope):
+    found = outages([failure(job, 0) for job in JOBS], **{scope: dict.fromkeys("abcd", "other")})
+    assert [outage.runs for outage in found] == [4, 4]
+
+
+def test_an_exit_status_is_no_common_cause():
+    assert not outages(failure(job, 0, "exit status 1") for job in JOBS)
+
+
+def test_independent_failures_are_rarely_an_outage():
+    found = []
+    for seed in range(50):
+        fails = np.random.default_rng(seed).random((len(JOBS), 1000)) < 0.02
+        failures = [
+            failure(JOBS[job], at, recovered_us=at + max(1, fails[job, at:].argmin()))
+            for job, at in np.argwhere(fails)
+        ]
+        found += outages(failures, runs=1000)
+    assert not found
+
+
+def test_a_stray_failure_beside_a_broken_job_is_no_outage():
+    assert not outages([*(failure("a", at) for at in range(30)), failure("b", 9, recovered_us=10)])

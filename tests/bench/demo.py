@@ -11,10 +11,9 @@ from analytics.advice.insights import weekend_insights
 from analytics.advice.slots import score_slots
 from analytics.anomaly_detection import watch
 from analytics.demo import facts
-from analytics.shared_failures import shared_failures
 from engine.core.clock import DAY_US
 from tests.bench.table import Row
-from tests.kit.demo import demo_failures, demo_runs, planned
+from tests.kit.demo import demo_outages, demo_runs, planned
 from tests.kit.past import demo_job_runs, history_of
 from tests.kit.runs import noise
 
@@ -75,9 +74,8 @@ def _triggered_detectors(name: str, now_us: int) -> set[str]:
 
 
 def _dependency() -> Row:
-    failures, rates, names = demo_failures(END)
-    anomalies = list(shared_failures(failures, rates, names, END, dict.fromkeys(names, "demo")))
-    right = sum(jobs == {facts.CAUSE.name, facts.DEPENDENT.name} for _, jobs in anomalies)
+    anomalies = demo_outages(END)
+    right = sum(jobs == {facts.CAUSE.name, facts.DEPENDENT.name} for jobs in anomalies)
     return Row(
         "outages of the ledger in 90 days: planted / told with both jobs / told of others",
         f"{len(facts.OUTAGES)} / {right} / {len(anomalies) - right}",

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import cache
 
 import numpy as np
 
 from analytics.advice.balance import BalancedJob
 from analytics.anomaly_detection import runs_needed
+from analytics.anomaly_groups import by_group
 from analytics.demo import facts
 from analytics.demo.generator import synthetic_history
 from analytics.models.runs import Runs
-from analytics.shared_failures import Failure
+from analytics.shared_failures import shared_failures
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
+from engine.history.export.reader import FailureRow
 from engine.model.runs.finished_run import FinishedRun
 from engine.timing.parse import Timing
 
@@ -56,19 +59,18 @@ def planned(job: facts.DemoJob, window: str | None = None) -> BalancedJob:
     )
 
 
-def demo_failures(
-    end_us: Instant, days: int = facts.DAYS
-) -> tuple[list[Failure], dict[str, float], dict[str, str]]:
-    """Return the demo's recent failures, the failure rate per job, and the job names."""
-    runs = synthetic_history(end_us, days)
-    failed = [run for run in runs if run.status == "failed"]
-    names = {job.name: job.name for job in facts.JOBS}
-    rates = {
-        name: sum(run.name == name for run in failed) / sum(run.name == name for run in runs)
-        for name in names
-    }
-    failures = [
-        Failure(run.name, f"exe_{run.scheduled_us}", run.scheduled_us, run.error, "127.0.0.1")
-        for run in failed
-    ]
-    return failures, rates, names
+def demo_outages(end_us: Instant, days: int = facts.DAYS) -> list[set[str]]:
+    """Return the jobs of each shared failure that is detected in the demo."""
+    runs = sorted(synthetic_history(end_us, days), key=lambda run: -run.scheduled_us)
+    failures, successes = [], dict[str, Instant]()
+    for run in runs:
+        job, at_us = run.name, run.scheduled_us
+        if run.status == "failed":
+            failures.append(
+                FailureRow(job, f"exe_{at_us}", at_us, run.error, run.error, successes.get(job))
+            )
+        else:
+            successes[job] = at_us
+    counts = Counter(run.name for run in runs)
+    found = shared_failures(failures[::-1], counts, dict.fromkeys(counts, "demo"), {}, end_us)
+    return [{member.job_id for member in group} for group in by_group(found).values()]

@@ -9,7 +9,6 @@ from analytics.anomaly_detection import runs_needed
 from analytics.feedback import FAILING_HOUR, anomaly_type, is_sustained
 from analytics.models.detector import current_name, examined_series, judge
 from analytics.models.runs import Runs
-from app.features.anomalies.reporting import SEVERAL_JOBS_UNIT
 from app.features.anomalies.schemas import AnomalyRuns
 from engine.core.clock import HOUR_US, rfc3339
 from engine.history.readable import Readable, read_job_metrics, read_job_runs
@@ -62,7 +61,7 @@ def _filter_kind(finding: Finding) -> str:
         return "hour"
     if is_sustained(finding):
         return "level"
-    if anomaly_type(finding) == "failures" and finding.unit != SEVERAL_JOBS_UNIT:
+    if anomaly_type(finding) == "failures":
         return "failures"
     return "listed"
 

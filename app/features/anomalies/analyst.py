@@ -10,6 +10,7 @@ last run.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -18,7 +19,6 @@ import duckdb
 import msgspec
 import structlog
 
-from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.progress import AnalysisProgress, has_unexamined_imports
 from app.features.anomalies.queries import RunReader
 from app.node.worker_process import WorkerFailed, WorkerProcess
@@ -27,7 +27,7 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.errors import ChronosError
 from engine.core.extensions import extension_names
-from engine.dispatch.target_names import job_server_name
+from engine.dispatch.target_names import job_server_name, uses_shared_server
 from engine.history.export.exporter import export_progress
 from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
@@ -39,7 +39,7 @@ from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.time import TimeSetBack
-from engine.state.rules.findings import FINDINGS_MAX
+from engine.state.rules.findings import ANOMALY_RETENTION_US, FINDINGS_MAX
 
 WORKER_FUNCTION: Final = "app.features.anomalies.analyst_worker:look"
 RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported, FiresSkipped})
@@ -91,6 +91,7 @@ class AnomalyMonitor:
         self._wait_for_export = wait_for_export
         self._interval_s = interval_us / 1e6
         self._proposed: dict[str, Finding] = {}
+        self._job_counts: Counter[str] = Counter()
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
@@ -214,6 +215,7 @@ class AnomalyMonitor:
         if job_changes != self._sent_job_changes:
             # In a thread: with many jobs, this would block the scheduler's loop and delay runs.
             jobs = await asyncio.to_thread(_job_directory, self._store.view.jobs)
+            self._job_counts = Counter(jobs.namespaces.values())
             if ended := await asyncio.to_thread(reporting.resolve_orphaned, self._store.view):
                 await self._store.propose(RecordFindings(findings=tuple(ended)), actor=self._node)
             self._sent_job_changes = job_changes
@@ -225,9 +227,12 @@ class AnomalyMonitor:
             if news := self._within_limit(
                 [finding for finding in findings if self._proposed.get(finding.id) != finding]
             ):
-                await self._store.propose(RecordFindings(findings=tuple(news)), actor=self._node)
+                grouped = await asyncio.to_thread(
+                    reporting.assign_groups, news, self._store.view, self._job_counts
+                )
+                await self._store.propose(RecordFindings(findings=tuple(grouped)), actor=self._node)
                 self._proposed.update((finding.id, finding) for finding in news)
-        view, before = self._store.view, now_us - 2 * LOOKBACK_US
+        view, before = self._store.view, now_us - 2 * ANOMALY_RETENTION_US
         self._proposed = {
             key: finding
             for key, finding in self._proposed.items()
@@ -267,7 +272,11 @@ def _job_directory(jobs_of: Callable[[], Sequence[Job]]) -> JobDirectory:
         zones={job.id: job.spec.timezone for job in jobs if job.spec.timezone != "UTC"},
         names={job.id: job.name for job in jobs},
         namespaces={job.id: job.namespace for job in jobs},
-        hosts={job.id: host for job in jobs if (host := job_server_name(job.spec))},
+        hosts={
+            job.id: job_server_name(job.spec)
+            for job in jobs
+            if uses_shared_server(job.spec.protocol)
+        },
         sensitivities={
             job.id: job.spec.anomaly_sensitivity
             for job in jobs

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
@@ -13,19 +13,22 @@ from typing import Final
 import numpy as np
 
 from analytics.anomaly_detection import runs_needed, watch
+from analytics.anomaly_groups import by_job
 from analytics.feedback import is_same_episode
+from analytics.findings import ANALYST, resolved
 from analytics.gaps import NAME as SHARED_GAP
 from analytics.gaps import shared_gaps
 from analytics.imported_history import is_recorded, mark_if_past
 from analytics.models.detector import SUSTAINED_DETECTORS, Signal, detectors, lookback_runs
 from analytics.models.runs import Runs, metric_pairs
-from analytics.shared_failures import BIN_US, QUIET_BINS, Failure, shared_failures
+from analytics.shared_failures import NAME as SHARED_FAILURE
+from analytics.shared_failures import QUIET_US, shared_failures, without_repeats
 from app.features.anomalies.import_scanner import ImportScanner
 from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.run_cache import JobHistory, RunCache
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest, JobDirectory
 from engine.core.clock import DAY_US, HOUR_US, Clock, SystemClock
-from engine.core.ids import Instant, JobId
+from engine.core.ids import Instant, JobId, finding_id
 from engine.history.export.reader import SegmentReader
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Sensitivity
@@ -71,23 +74,6 @@ def take_job_batches(
         yield batch
 
 
-def is_covered_by_shared_failure(
-    finding: Finding,
-    shared: Sequence[tuple[Finding, frozenset[JobId]]],
-    recorded: Mapping[JobId, Sequence[Finding]],
-) -> bool:
-    """Return whether a job's failure anomaly is unreported and ended with a shared failure."""
-    return (
-        finding.signal == Signal.FAILURES
-        and any(
-            finding.job_id in jobs
-            and common.first_us <= finding.last_us <= common.last_us + QUIET_BINS * BIN_US
-            for common, jobs in shared
-        )
-        and not any(is_same_episode(old, finding) for old in recorded.get(finding.job_id, ()))
-    )
-
-
 class AnomalyScanner:
     """Scans jobs for anomalies in rounds, tracking the queue and each hour's scanned jobs."""
 
@@ -107,8 +93,8 @@ class AnomalyScanner:
     def round(self, request: AnomalyRequest) -> Iterator[Finding]:
         """Scan the queued jobs once, and yield their anomalies.
 
-        Failures of several jobs together come first, then the anomalies of single jobs, and then
-        periods in which several jobs did not run. A portion of the imported runs comes last.
+        The anomalies of single jobs come first, then periods in which several jobs did not run, a
+        portion of the imported runs, and the failures that jobs share.
         Anomalies that have not changed since an earlier round may be left out.
         """
         if request.jobs is not None:
@@ -122,38 +108,31 @@ class AnomalyScanner:
         self._waiting |= dict.fromkeys(job for job in with_new_runs if job not in imported)
         if not self._waiting and not self._imports.is_pending():
             return
-        shared = list(self._failed_together(request.now_us))
-        recorded = self._reader.findings()
-        # An earlier release may have recorded an episode under another key, and so another ID.
-        ids = {(old.detector, old.job_id, old.first_us): old.id for old in recorded}
-        for common, _ in shared:
-            start = common.detector, common.job_id, common.first_us
-            yield replace(common, id=ids.get(start, common.id))
-        by_job: dict[JobId, list[Finding]] = defaultdict(list)
-        for existing in recorded:
-            by_job[existing.job_id].append(existing)
-        gaps = []
+        shared, recorded = self._shared_failures(request.now_us), self._reader.findings()
+        known, gaps = by_job(recorded), []
         for jobs in take_job_batches(self._waiting, self._cache.run_counts, SystemClock()):
             self._examined.update(jobs)
-            for finding in self._scan(jobs, request.now_us, by_job):
+            for finding in without_repeats(self._scan(jobs, request.now_us, known), shared, known):
                 if finding.signal == Signal.CADENCE:
                     gaps.append(finding)
-                elif not is_covered_by_shared_failure(finding, shared, by_job):
+                else:
                     yield finding
         yield from shared_gaps(gaps, recorded, self._jobs.names, self._jobs.namespaces)
-        if self._imports.is_pending():
-            past = self._imports.scan(request.now_us, self._jobs, self._cache.run_counts, by_job)
-            own = [
-                finding
-                for finding in past
-                if not is_covered_by_shared_failure(finding, shared, by_job)
-            ]
-            yield from self._past_reports(own, recorded, by_job, request.now_us)
+        if importing := self._imports.pending_jobs():
+            past = self._imports.scan(request.now_us, self._jobs, self._cache.run_counts, known)
+            own = list(without_repeats(past, shared, known))
+            yield from self._past_reports(own, recorded, known, request.now_us)
+        reports = list(self._shared_reports(shared, known, importing, request.now_us))
+        yield from reports
+        yield from self._recovered(recorded, by_job(reports), request.now_us)
+
+    def _namespaces(self) -> dict[JobId, str]:
+        imported = self._imports.imported_jobs
+        return self._jobs.namespaces | {job: name.namespace for job, name in imported.items()}
 
     def progress(self) -> AnalysisProgress:
         """Count the jobs that have runs, and those whose history has been examined."""
-        imported = self._imports.imported_jobs
-        namespaces = self._jobs.namespaces | {job: name.namespace for job, name in imported.items()}
+        imported, namespaces = self._imports.imported_jobs, self._namespaces()
         jobs = self._cache.run_counts.keys() & namespaces.keys()
         examined = (jobs & (self._examined | imported.keys())) - self._imports.pending_jobs()
         return AnalysisProgress(
@@ -166,7 +145,7 @@ class AnomalyScanner:
         self,
         findings: Sequence[Finding],
         recorded: Sequence[Finding],
-        by_job: Mapping[JobId, Sequence[Finding]],
+        known: Mapping[JobId, Sequence[Finding]],
         now_us: Instant,
     ) -> Iterator[Finding]:
         """Yield anomalies of imported runs as they are recorded, with shared gaps merged.
@@ -177,19 +156,64 @@ class AnomalyScanner:
         imported, unmerged = self._imports.imported_jobs, set(findings)
         groups = self._jobs.namespaces | self._imports.groups
         for finding in shared_gaps(findings, recorded, self._jobs.names, groups):
-            of_job = by_job.get(finding.job_id, ())
+            of_job = known.get(finding.job_id, ())
             if finding.job_id in imported and finding not in unmerged:
                 continue
             if finding.detector != SHARED_GAP or not is_recorded(finding, of_job):
                 yield replace(mark_if_past(finding, of_job), recorded_us=now_us)
 
-    def _failed_together(self, now_us: Instant) -> Iterator[tuple[Finding, frozenset[JobId]]]:
-        """Yield anomalies in which several jobs failed together, each with the affected jobs."""
-        hosts = self._jobs.hosts
-        failures = [Failure(*row, hosts.get(row.job_id, "")) for row in self._cache.failures]
-        return shared_failures(
-            failures, self._cache.failure_rates(), self._jobs.names, now_us, self._jobs.namespaces
-        )
+    def _shared_failures(self, now_us: Instant) -> list[Finding]:
+        """Return the shared failures of the last 30 days, or of all time during an import."""
+        failures, runs = self._cache.failures, self._cache.recent_runs
+        if self._imports.is_pending():
+            failures, runs = self._reader.failures(0), self._cache.run_counts
+        return list(shared_failures(failures, runs, self._namespaces(), self._jobs.hosts, now_us))
+
+    def _shared_reports(
+        self,
+        shared: Sequence[Finding],
+        known: Mapping[JobId, Sequence[Finding]],
+        importing: set[JobId],
+        now_us: Instant,
+    ) -> Iterator[Finding]:
+        """Yield shared failures as they are recorded, once their jobs' imports are complete."""
+        pending = self._imports.pending_jobs()
+        for finding in shared:
+            job, report = finding.job_id, finding
+            ended = [
+                old for old in known[job] if is_same_episode(old, finding) and not _is_open(old)
+            ]
+            if job in pending or (ended and not _is_open(finding)):
+                continue
+            # Earlier releases resolved a shared failure after an hour, even if it continued.
+            end_us = max((old.last_us for old in ended if old.by == ANALYST), default=0)
+            if 0 < end_us < finding.last_us:
+                new_id = finding_id(job, SHARED_FAILURE, str(end_us))
+                report = replace(report, id=new_id, first_us=end_us + 1)
+            if job in self._imports.imported_jobs:
+                report = self._imports.for_job(report, report.last_us, now_us) or report
+            if not _is_open(report) and job in importing:
+                report = replace(mark_if_past(report, known[job]), recorded_us=now_us)
+            yield report
+
+    def _recovered(
+        self,
+        recorded: Sequence[Finding],
+        shared: Mapping[JobId, Sequence[Finding]],
+        now_us: Instant,
+    ) -> Iterator[Finding]:
+        """Resolve the shared failures that are no longer detected, once their job has succeeded."""
+        for old in recorded:
+            if (
+                old.detector == SHARED_FAILURE
+                and _is_open(old)
+                and old.job_id in self._jobs.names
+                and not self._imports.is_pending()
+                and old.last_us
+                < min(self._cache.last_success_us.get(old.job_id, 0), now_us - QUIET_US)
+                and not any(is_same_episode(old, new) for new in shared[old.job_id])
+            ):
+                yield resolved(old)
 
     def _scan(
         self, jobs: Sequence[JobId], now_us: Instant, known: Mapping[JobId, Sequence[Finding]]

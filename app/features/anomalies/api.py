@@ -16,7 +16,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed
+from analytics.anomaly_groups import by_group, combined
 from analytics.feedback import HARMS, AnomalyType, anomaly_type, can_repeat, count_feedback, harm
+from analytics.findings import ANALYST
 from analytics.models.detector import (
     METRIC_DETECTORS,
     SUSTAINED_DETECTORS,
@@ -118,25 +120,34 @@ async def list_findings(
     feedback: Annotated[
         FeedbackName | None, Query(description="Only anomalies with this feedback.")
     ] = None,
+    grouped: Annotated[
+        bool,
+        Query(
+            description="List a group of anomalies as one, unless `job_id` or `feedback` is given."
+        ),
+    ] = True,
 ) -> Reply[Findings]:
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
     states = _parse_states(state)
     only = await find_job_id(services, job_id, namespace) if job_id else None
-    matching = [
+    selected = [
         finding
         for finding in services.view.findings()
-        if (states is None or finding.state.value in states)
-        and not is_orphaned(finding, services.view)
+        if not is_orphaned(finding, services.view)
         and (only is None or finding.job_id == only)
         and (not namespace or (services.view.job(finding.job_id) or finding).namespace == namespace)
         and (only_type is None or anomaly_type(finding) == only_type)
         and (feedback is None or finding.feedback == feedback)
     ]
+    is_grouped = grouped and not (only or feedback)
+    groups = by_group(selected) if is_grouped else {finding.id: [finding] for finding in selected}
+    listed = map(combined, groups.values())
+    matching = [finding for finding in listed if states is None or finding.state.value in states]
     order = {"newest": _newest_first, "longest": _longest_first, "harm": _most_harmful_first}[sort]
     page, following = page_of(matching, order, limit, cursor, offset)
     page_documents = [
-        finding_document(finding, services.view.job(finding.job_id)) for finding in page
+        _group_document(services, groups.get(finding.id, [finding])) for finding in page
     ]
     return fetched(
         request, {"findings": page_documents, "total": len(matching), "next_cursor": following}
@@ -202,7 +213,27 @@ def finding_document(finding: Finding, job: Job | None) -> FindingShape:
         "note": finding.note,
         "feedback": finding.feedback.value if finding.feedback else None,
         "repeats": finding.repeats.value if finding.repeats else None,
+        "group_id": finding.group,
+        "members": [],
     }
+
+
+def _group_document(services: Services, members: Sequence[Finding]) -> FindingShape:
+    """Return the API representation of a group, or of a single anomaly."""
+    finding = combined(members)
+    document = finding_document(finding, services.view.job(finding.job_id))
+    document["members"] = [
+        {
+            "id": member.id,
+            "job_id": member.job_id,
+            "job_name": job.name if (job := services.view.job(member.job_id)) else member.job_name,
+            "state": member.state.value,
+            "evidence": member.evidence,
+        }
+        for member in members
+        if len(members) > 1
+    ]
+    return document
 
 
 @router.get("/findings/-/analysis")
@@ -307,21 +338,39 @@ async def read_finding(request: Request, finding_id: str) -> Reply[FindingShape]
 async def list_anomaly_runs(request: Request, finding_id: str) -> Reply[AnomalyRuns]:
     """List the runs that an anomaly is about, such as its failed runs or its outliers."""
     services = services_of(request)
-    finding = _find_anomaly(services, finding_id)
+    finding = combined(_find_members(services, finding_id))
     job = services.view.job(finding.job_id)
     return fetched(request, await run_in_threadpool(affected_runs, services.history, finding, job))
 
 
 def _finding_by_id(request: Request, finding_id: str) -> FindingShape:
     services = services_of(request)
-    finding = _find_anomaly(services, finding_id)
-    return finding_document(finding, services.view.job(finding.job_id))
+    return _group_document(services, _find_members(services, finding_id))
 
 
-def _find_anomaly(services: Services, finding_id: str) -> Finding:
-    if (finding := services.view.finding(finding_id)) is not None:
-        return finding
+def _find_members(services: Services, finding_id: str) -> list[Finding]:
+    """Return the anomaly with an ID, or the members of the group with it."""
+    finding = services.view.finding(finding_id)
+    if members := [finding] if finding else by_group(services.view.findings()).get(finding_id):
+        return members
     raise not_found("finding", finding_id, "use an id listed by GET /api/v1/findings")
+
+
+def _targets(
+    services: Services, finding_id: str, key: str, *, with_resolved: bool
+) -> dict[str, str]:
+    """Return the ID of each anomaly that a request changes, with the request ID for that write.
+
+    Members of a group that have recovered are left alone, unless all have.
+    """
+    members = [member for member in services.view.findings() if member.group == finding_id]
+    current = [
+        member
+        for member in members
+        if member.state is not FindingState.RESOLVED or (with_resolved and member.by != ANALYST)
+    ]
+    targets = {member.id: key and f"{key}:{member.id}" for member in current or members}
+    return targets or {finding_id: key}
 
 
 @router.post(
@@ -340,14 +389,14 @@ async def give_feedback(request: Request, finding_id: str, key: Key) -> Reply[Fi
     feedback = Feedback(given.feedback)
     if given.repeats and feedback is not Feedback.EXPECTED:
         raise invalid("repeats", "applies only to an expected anomaly", "remove it")
-    finding = services.view.finding(finding_id)
-    if given.repeats and finding and not can_repeat(finding):
+    if given.repeats and not all(map(can_repeat, _find_members(services, finding_id))):
         reason = "does not apply to an ongoing slowdown or speedup, or an hour that keeps failing"
         raise invalid("repeats", reason, "remove it, or mark the slowdown after it has ended")
     repeats = Recurrence(given.repeats) if given.repeats else None
-    await services.gate.writer(FindingWrites).give_feedback(
-        finding_id, feedback, repeats, given.note, actor=actor_of(request), request_id=key
-    )
+    for target, request_id in _targets(services, finding_id, key, with_resolved=True).items():
+        await services.gate.writer(FindingWrites).give_feedback(
+            target, feedback, repeats, given.note, actor=actor_of(request), request_id=request_id
+        )
     return answer(_finding_by_id(request, finding_id))
 
 
@@ -369,11 +418,12 @@ async def judge_finding(
 
     Every action except `resolve` removes the anomaly's feedback.
     """
-    await (
-        services_of(request)
-        .gate.writer(FindingWrites)
-        .judge(finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key)
-    )
+    services = services_of(request)
+    targets = _targets(services, finding_id, key, with_resolved=action == "reopen")
+    for target, request_id in targets.items():
+        await services.gate.writer(FindingWrites).judge(
+            target, ACTIONS[action], note, actor=actor_of(request), request_id=request_id
+        )
     return answer(_finding_by_id(request, finding_id))
 
 

@@ -168,6 +168,8 @@ def _precision_lines(title: str, summaries: Sequence[types.FeedbackSummary]) -> 
 
 
 def _subject(finding: types.Finding) -> str:
+    if jobs := {member["job_id"] for member in finding.get("members", ())}:
+        return f"{finding['title']} of {len(jobs)} jobs in {finding['namespace']}"
     return f"{finding['title']} of {finding['namespace']}/{finding['job_name']}"
 
 

@@ -103,7 +103,7 @@ class ImportScanner:
             portion = read._replace(runs=runs, hours=hours)
             try:
                 for finding in self._examine(portion, recorded, deadline_us):
-                    report = self._for_job(finding, int(runs.at_us[-1]), now_us)
+                    report = self.for_job(finding, int(runs.at_us[-1]), now_us)
                     if report is not None and not is_recorded(report, recorded):
                         yield report
             except Exception:
@@ -138,7 +138,8 @@ class ImportScanner:
                 yield from (f for f in progress.tracked if f.state is not FindingState.RESOLVED)
             progress.finish()
 
-    def _for_job(self, finding: Finding, last_run_us: Instant, now_us: Instant) -> Finding | None:
+    def for_job(self, finding: Finding, last_run_us: Instant, now_us: Instant) -> Finding | None:
+        """Return an anomaly of imported runs as it is recorded, or None if it may continue."""
         progress = self._progress.jobs[finding.job_id]
         if progress.imported is None:
             return for_cluster_job(finding, last_run_us, now_us)

@@ -23,9 +23,11 @@ SHORT_HISTORY_SPAN_US: Final = 2 * HOUR_US
 """No detector reports on fewer than `FREQUENT_RUNS_MIN` runs that span less time than this."""
 
 _RUN_COUNTS: Final = """
-SELECT job_id, count(*), count(*) FILTER (is_recent), count(*) FILTER (is_recent AND failed)
+SELECT job_id, count(*), count(*) FILTER (is_recent), count(*) FILTER (is_recent AND failed),
+    coalesce(min(at_us) FILTER (NOT failed), 0), coalesce(max(at_us) FILTER (NOT failed), 0)
 FROM (
-    SELECT job_id, epoch_us(scheduled_time) >= $since AS is_recent, is_failure AS failed
+    SELECT job_id, epoch_us(scheduled_time) AS at_us, at_us >= $since AS is_recent,
+        is_failure AS failed
     FROM {analyzed_runs}
     WHERE id NOT IN (SELECT execution_id FROM injections)
 )
@@ -82,12 +84,14 @@ class ImportedSpan(NamedTuple):
 
 
 class RunCounts(NamedTuple):
-    """The number of a job's analyzed runs, of its recent ones, and of the recent failures."""
+    """Counts of a job's analyzed runs, and the fire times of its first and last success, or 0."""
 
     job_id: JobId
     runs: int
     recent: int
     recent_failures: int
+    first_success_us: Instant
+    last_success_us: Instant
 
 
 class RunReader(SegmentReader):

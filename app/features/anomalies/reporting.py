@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from zoneinfo import ZoneInfo
 
+from analytics.anomaly_groups import by_job, with_groups
 from analytics.feedback import apply_feedback, is_same_episode
-from engine.core.ids import JobId
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Sensitivity
 from engine.model.workflows.workflow import is_step, workflow_id
 from engine.state.view import View
 
 SEVERAL_JOBS_UNIT = "jobs"
-"""The unit of an anomaly that several jobs share. It is recorded for only one of them."""
+"""The unit of an anomaly that several jobs share."""
 
 
 def is_orphaned(finding: Finding, view: View) -> bool:
@@ -35,11 +34,23 @@ def resolve_orphaned(view: View) -> list[Finding]:
     ]
 
 
+def assign_groups(
+    reports: Sequence[Finding], view: View, job_counts: Mapping[str, int]
+) -> list[Finding]:
+    """Return the anomalies to record with their groups, if all nodes can store those."""
+    if not view.rules().groups_anomalies:
+        return [replace(report, group="") for report in reports]
+    return with_groups(
+        reports,
+        view.findings(),
+        lambda finding: (view.job(finding.job_id) or finding).namespace,
+        job_counts,
+    )
+
+
 def select_reported(detected: Sequence[Finding], view: View) -> list[Finding]:
     """Return the anomalies to record, whether they were found in live or in imported runs."""
-    stored: dict[JobId, list[Finding]] = defaultdict(list)
-    for finding in view.findings() if detected else ():
-        stored[finding.job_id].append(finding)
+    stored = by_job(view.findings() if detected else ())
     selected = []
     for finding in detected:
         job, of_job = view.job(finding.job_id), stored[finding.job_id]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,8 +14,8 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from analytics.models.runs import Runs, metric_series, row_ranges
-from analytics.shared_failures import LOOKBACK_US
-from app.features.anomalies.queries import RunReader
+from analytics.shared_failures import LOOKBACK_US, QUIET_US
+from app.features.anomalies.queries import RunCounts, RunReader
 from engine.core.ids import Instant, JobId
 from engine.history.export.exporter import export_progress
 from engine.history.export.reader import FAILURES_MAX, FailureRow
@@ -88,6 +89,8 @@ class RunCache:
 
     Attributes:
         run_counts: the number of each job's runs in the whole history.
+        recent_runs: the same for the last 30 days.
+        last_success_us: the fire time of each job's latest success, or 0.
         failures: the latest failed runs, oldest first.
     """
 
@@ -101,8 +104,8 @@ class RunCache:
     def _clear(self) -> None:
         self.run_counts: Counter[JobId] = Counter()
         self.failures: list[FailureRow] = []
-        self._recent_runs: Counter[JobId] = Counter()
-        self._recent_failures: Counter[JobId] = Counter()
+        self.recent_runs: Counter[JobId] = Counter()
+        self.last_success_us: dict[JobId, Instant] = {}
         self._rows = 0
         self._jobs: dict[JobId, JobHistory] = {}  # the least recently used first
         self._in_experiments: set[JobId] = set()
@@ -131,11 +134,6 @@ class RunCache:
     def index(self) -> int:
         """The last log entry that was read."""
         return self._index
-
-    def failure_rates(self) -> dict[JobId, float]:
-        """Return the share of recent runs that failed, for each job that has failed."""
-        failures = +self._recent_failures
-        return {job: count / self._recent_runs[job] for job, count in failures.items()}
 
     def histories(self, jobs: Sequence[JobId]) -> dict[JobId, JobHistory]:
         """Return the latest runs of some jobs, reading those that are not cached."""
@@ -181,14 +179,12 @@ class RunCache:
     def _add(self, new: RunReader) -> None:
         self._rows += new.count()
         counts = new.run_counts(self._since_us)
-        for job, runs, recent, recent_failures in counts:
+        for job, runs, recent, *_ in counts:
             self.run_counts[job] += runs
-            self._recent_runs[job] += recent
-            self._recent_failures[job] += recent_failures
+            self.recent_runs[job] += recent
         if any(count.recent_failures for count in counts):
-            self.failures += new.failures(self._since_us)[0]
-            self.failures.sort(key=lambda failure: (failure.at_us, failure.job_id))
-            del self.failures[:-FAILURES_MAX]
+            self._add_failures(new.failures(self._since_us))
+        self._add_successes(counts)
         if counts:
             self._with_metrics |= new.jobs_with_metrics()
         self._in_experiments = new.jobs_in_experiments()
@@ -200,6 +196,28 @@ class RunCache:
                 self._jobs[job].extend(records, self._runs_per_job)
             self._add_metrics(new, cached, self._jobs)
 
+    def _add_failures(self, new: list[FailureRow]) -> None:
+        self.failures += new
+        if any(row.at_us < self.last_success_us.get(row.job_id, 0) - QUIET_US for row in new):
+            # An import has added old failures, and the successes after them were read earlier.
+            with RunReader(self._export_dir) as reader:
+                reader.limit_to(0, self._index)
+                self.failures = reader.failures(self._since_us)
+        self.failures.sort(key=lambda failure: (failure.at_us, failure.job_id))
+        del self.failures[:-FAILURES_MAX]
+
+    def _add_successes(self, counts: Sequence[RunCounts]) -> None:
+        """Mark the failures from which their jobs have now recovered."""
+        successes_us = {}
+        for job, *_, first_us, last_us in counts:
+            self.last_success_us[job] = max(last_us, self.last_success_us.get(job, 0))
+            successes_us[job] = first_us, self.last_success_us[job]
+        for index, failure in enumerate(self.failures):
+            for at_us in successes_us.get(failure.job_id, ()):
+                if failure.at_us < at_us < (failure.recovered_us or math.inf):
+                    self.failures[index] = failure._replace(recovered_us=at_us)
+                    break
+
     def _expire_failures(self, reader: RunReader, since_us: Instant) -> None:
         """Subtract the runs that were due before a time from the failure statistics."""
         is_expired = (
@@ -207,9 +225,8 @@ class RunCache:
             f"AND scheduled_time < make_timestamp({since_us})"
         )
         reader.limit_to(0, self._index, is_expired)
-        for job, _, runs, failures in reader.run_counts(self._since_us):
-            self._recent_runs[job] -= runs
-            self._recent_failures[job] -= failures
+        for job, _, runs, *_ in reader.run_counts(self._since_us):
+            self.recent_runs[job] -= runs
         self.failures = [failure for failure in self.failures if failure.at_us >= since_us]
 
     def _evict(self) -> None:

@@ -14,6 +14,16 @@ FeedbackName = Literal["false_positive", "expected"]
 Repeats = Literal["daily", "weekly", "monthly"]
 
 
+class AnomalyMember(ResponseModel):
+    """One job's own anomaly within a group."""
+
+    id: str
+    job_id: str
+    job_name: str
+    state: Literal["open", "acknowledged", "muted", "resolved"]
+    evidence: str
+
+
 class Finding(ResponseModel):
     """An anomaly: an episode of unusual runs of a job, found by one detector."""
 
@@ -55,6 +65,10 @@ class Finding(ResponseModel):
     """How a user judged the anomaly."""
     repeats: NotRequired[Annotated[Repeats | None, Field(default=None)]]
     """How often an expected event repeats."""
+    group_id: NotRequired[Annotated[str, Field(default="")]]
+    """The ID of the group that this anomaly is, or is a member of. Otherwise empty."""
+    members: NotRequired[Annotated[list[AnomalyMember], Field(default=[])]]
+    """The anomalies of a group's jobs. The group has the job and values of the most urgent."""
 
 
 class AnomalyFeedback(ApiModel):

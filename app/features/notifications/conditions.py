@@ -81,16 +81,36 @@ def ongoing_alerts(
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
             for kind in (AlertKind.BUDGET, AlertKind.LONG, AlertKind.NOT_DONE):
                 yield from open_alerts(view, now, kind, f":{rule.key}:")
-    is_wanted = any(AlertKind.FINDING in rule.spec.on for rule in rules)
-    for finding in view.findings() if is_wanted else ():
+    if any(AlertKind.FINDING in rule.spec.on for rule in rules):
+        yield from _anomaly_alerts(view, now)
+    yield from alarm_alerts(view, alarms(), now)
+
+
+def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:
+    """Yield an alert for each open anomaly. Those of one group share an incident."""
+    open_keys = {incident.key for incident in view.incidents() if incident.is_open}
+    for finding in view.findings():
         # The anomalies of imported jobs and of workflow steps store the name of their job.
         has_job = not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
-        if finding.state is FindingState.OPEN and has_job:
-            kind, job = AlertKind.FINDING, view.job(finding.job_id)
+        if finding.state is not FindingState.OPEN or not has_job:
+            continue
+        kind, job, key = AlertKind.FINDING, view.job(finding.job_id), f"finding:{finding.id}"
+        # An incident from before the group formed continues, or it would be reported as resolved.
+        if job and finding.group and key not in open_keys:
+            group = AlertGroup(f"finding:{finding.group}", "{jobs} have the same anomaly")
+            yield job_alert(
+                kind,
+                group.key,
+                job,
+                "has an anomaly",
+                at=finding.first_us,
+                observed_at=now,
+                cause=finding.evidence,
+                group=group,
+            )
+        else:
             title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
-            key, first_us = f"finding:{finding.id}", finding.first_us
-            yield Alert(kind, key, first_us, now, title, finding.evidence, finding.job_id)
-    yield from alarm_alerts(view, alarms(), now)
+            yield Alert(kind, key, finding.first_us, now, title, finding.evidence, finding.job_id)
 
 
 def _pause_alerts(view: View, now: Instant) -> Iterator[Alert]:

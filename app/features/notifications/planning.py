@@ -151,7 +151,7 @@ def _with_alerts(
     )
     jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
     last_us = max(alert.at for alert in alerts)
-    if incident.kind in TRACKED_KINDS:
+    if incident.kind in TRACKED_KINDS or (incident.kind is AlertKind.FINDING and alerts[0].job):
         incident = with_failures(incident, alerts, thresholds, now)
         last_us = max(last_us, incident.last_us)
     if (

@@ -1566,6 +1566,7 @@ class AsyncFindings(AsyncAsking):
         sort: Literal["newest", "longest", "harm"] | None = None,
         namespace: str | None = None,
         feedback: Literal["false_positive", "expected"] | None = None,
+        grouped: bool | None = None,
     ) -> AsyncPages[types.Finding, types.Findings]:
         """List the retained anomalies, by default the newest first.
 
@@ -1579,6 +1580,7 @@ class AsyncFindings(AsyncAsking):
                 list resolved ones last.
             namespace: Only anomalies of jobs in this namespace.
             feedback: Only anomalies with this feedback.
+            grouped: List a group of anomalies as one, unless `job_id` or `feedback` is given.
         """
         return AsyncPages(
             self._asks,
@@ -1591,6 +1593,7 @@ class AsyncFindings(AsyncAsking):
                 "sort": sort,
                 "namespace": namespace,
                 "feedback": feedback,
+                "grouped": grouped,
             },
             "findings",
         )

@@ -1538,6 +1538,7 @@ class Findings(Asking):
         sort: Literal["newest", "longest", "harm"] | None = None,
         namespace: str | None = None,
         feedback: Literal["false_positive", "expected"] | None = None,
+        grouped: bool | None = None,
     ) -> Pages[types.Finding, types.Findings]:
         """List the retained anomalies, by default the newest first.
 
@@ -1551,6 +1552,7 @@ class Findings(Asking):
                 list resolved ones last.
             namespace: Only anomalies of jobs in this namespace.
             feedback: Only anomalies with this feedback.
+            grouped: List a group of anomalies as one, unless `job_id` or `feedback` is given.
         """
         return Pages(
             self._asks,
@@ -1563,6 +1565,7 @@ class Findings(Asking):
                 "sort": sort,
                 "namespace": namespace,
                 "feedback": feedback,
+                "grouped": grouped,
             },
             "findings",
         )

@@ -106,6 +106,16 @@ class AnomalyFeedback(TypedDict):
     """The reason, stored with the anomaly."""
 
 
+class AnomalyMember(TypedDict):
+    """One job's own anomaly within a group."""
+
+    id: str
+    job_id: str
+    job_name: str
+    state: Literal["open", "acknowledged", "muted", "resolved"]
+    evidence: str
+
+
 class AnomalyPrecision(TypedDict):
     """The feedback on the anomalies of the last 30 days, with the most false positives first."""
 
@@ -3778,6 +3788,10 @@ class Finding(TypedDict):
     """How a user judged the anomaly."""
     repeats: NotRequired[Literal["daily", "weekly", "monthly"] | None]
     """How often an expected event repeats."""
+    group_id: NotRequired[str]
+    """The ID of the group that this anomaly is, or is a member of. Otherwise empty."""
+    members: NotRequired[list[AnomalyMember]]
+    """The anomalies of a group's jobs. The group has the job and values of the most urgent."""
 
 
 class Findings(TypedDict):

@@ -28,12 +28,14 @@ T = TypeVar("T")
 
 
 class FailureRow(NamedTuple):
-    """A failed run. `at_us` is its fire time."""
+    """A failed run. `at_us` is its fire time, and `recovered_us` that of the next success."""
 
     job_id: JobId
     execution_id: ExecutionId
     at_us: Instant
     cause: str
+    cause_line: str
+    recovered_us: Instant | None
 
 
 Rows: TypeAlias = list[tuple[Any, ...]]
@@ -107,13 +109,11 @@ class SegmentReader:
         rows = self._query(lambda db: db.execute(sql("busiest"), values).fetchall())
         return [str(row[0]) for row in rows]
 
-    def failures(self, since_us: Instant) -> tuple[list[FailureRow], dict[JobId, float]]:
-        """Return the failed runs due since a time, oldest first, and failure rates by job."""
-        since = {"since": since_us}
-        values = {**since, "most": FAILURES_MAX}
+    def failures(self, since_us: Instant) -> list[FailureRow]:
+        """Return the failed runs due since a time, oldest first."""
+        values = {"since": since_us, "most": FAILURES_MAX}
         rows = self._query(lambda db: db.execute(sql("failures"), values).fetchall())
-        rates = self._query(lambda db: db.execute(sql("failure_rates"), since).fetchall())
-        return [FailureRow(*row) for row in rows], {str(job): float(rate) for job, rate in rates}
+        return [FailureRow(*row) for row in rows]
 
     def _query(self, question: Callable[[duckdb.DuckDBPyConnection], T]) -> T:
         """Run a query on the exported Parquet files, retrying if a merge removes some."""

@@ -20,7 +20,9 @@ class RecordFindings(Command, frozen=True, kw_only=True):
     findings: tuple[Finding, ...]
 
     def required_level(self) -> tuple[int, str]:
-        """Return the required log format level, which is higher for the anomaly of a metric."""
+        """Return the required log format level, which is higher for metrics and groups."""
+        if any(finding.group for finding in self.findings):
+            return 6, "groups of anomalies"
         has_metric = any(finding.metric for finding in self.findings)
         return (6, "anomalies of metrics") if has_metric else (self.LEVEL, self.FEATURE)
 

@@ -51,6 +51,9 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
                 finding = replace(finding, recorded_us=context.at)
             changed += 1
             yield FindingChanged(finding=finding, job=job)
+        elif reported.group != stored.group:
+            changed += 1
+            yield FindingChanged(finding=replace(stored, group=reported.group), job=job)
     before = state.expiry_cutoff(ANOMALY_RETENTION_US)
     if any(_is_old(finding, before) for finding in state.findings.values()):
         yield FindingsForgotten(before_us=before)

@@ -104,7 +104,7 @@ def test_drift_begins_on_its_day_and_grows_one_percent_daily(runs: pd.DataFrame)
 def test_both_jobs_fail_in_every_outage_and_rarely_otherwise(runs: pd.DataFrame) -> None:
     for job, error in (
         (facts.CAUSE, facts.CAUSE_ERROR),
-        (facts.DEPENDENT, facts.DEPENDENT_ERROR),
+        (facts.DEPENDENT, facts.CAUSE_ERROR),
     ):
         job_runs = runs_of_job(runs, job.name)
         minutes = job_runs["day"] * 1440 + job_runs["minute"]
@@ -159,7 +159,6 @@ def test_manual_page_lists_every_demo_job_and_fact() -> None:
         f"{facts.DRIFT_A_DAY * 100:g} %",
         f"{facts.FAILURE_SHARE * 100:g} %",
         facts.CAUSE_ERROR,
-        facts.DEPENDENT_ERROR,
     ):
         assert str(number) in text, number
     for day, since, length in facts.OUTAGES:

@@ -41,15 +41,12 @@ def events(job, fails=lambda at_us: False):
     ]
 
 
-def test_a_job_that_does_not_recover_from_a_shared_failure_gets_its_own_anomaly(tmp_path):
+def test_a_job_that_does_not_recover_from_a_shared_failure_keeps_it_open(tmp_path):
     failure = {"status": "failed", "error": "database is down"}
     rows = [row for job in "abcdefghi" for row in nightly(job, [36], **failure)]
     found = scan(tmp_path, rows + nightly("z", range(36, NIGHTS), **failure), [36, 39])
-    assert [(f.detector, f.state) for f in found] == [
-        ("shared_failure", "resolved"),
-        ("failure_spike", "open"),
-    ]
-    assert (found[1].job_id, found[1].runs) == ("z", 4)
+    assert (len(found), len({f.group for f in found})) == (10, 1)
+    assert [(f.job_id, f.runs) for f in found if f.state == "open"] == [("z", 4)]
 
 
 @pytest.mark.parametrize(

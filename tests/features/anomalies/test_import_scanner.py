@@ -67,6 +67,19 @@ class Leader:
         return findings
 
 
+def test_an_old_outage_of_imported_jobs_is_one_group(tmp_path: Path) -> None:
+    leader = Leader(tmp_path)
+    for name in "ab":
+        job = imported_job_id("old", "default", name)
+        failed = imported(job, range(20, 25), job_name=name, status="failed", error="disk full")
+        leader.history.export(
+            "executions", failed + imported(job, [*range(20), *range(25, 50)], job_name=name)
+        )
+    first, second = leader.finish()
+    assert first.group == second.group != ""
+    assert {first.job_name, second.job_name} == {"a", "b"}
+
+
 def numbers_of(findings: Iterable[Finding]) -> list[int]:
     return [(finding.first_us - MONDAY_US) // GAP_US for finding in findings]
 

@@ -12,12 +12,13 @@ import pyarrow.compute as pc
 import pytest
 
 from analytics.anomaly_detection import runs_needed, watch
+from analytics.anomaly_groups import by_job
 from analytics.gaps import shared_gaps
 from analytics.models.detector import Signal
 from analytics.models.runs import Runs
-from analytics.shared_failures import LOOKBACK_US, Failure, shared_failures
+from analytics.shared_failures import LOOKBACK_US, shared_failures, without_repeats
 from app.features.anomalies import run_cache
-from app.features.anomalies.analyst_worker import AnomalyScanner, is_covered_by_shared_failure
+from app.features.anomalies.analyst_worker import AnomalyScanner
 from app.features.anomalies.queries import RunReader
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import HOUR_US, SECOND_US
@@ -40,10 +41,10 @@ def from_scratch(folder: Path, after: int, now_us: Instant, scanned: set[JobId])
     """Run all detectors on the jobs with runs after a log entry, reading everything again."""
     reader = SegmentReader(folder)
     jobs, recorded = reader.jobs_with_runs_after(after)[0], reader.findings()
-    rows, rates = reader.failures(now_us - LOOKBACK_US)
-    shared = list(
-        shared_failures([Failure(*row) for row in rows], rates, NAMES, now_us, NAMESPACES)
-    )
+    since_us = now_us - LOOKBACK_US
+    with RunReader(folder) as counter:
+        counts = {count.job_id: count.recent for count in counter.run_counts(since_us)}
+    shared = list(shared_failures(reader.failures(since_us), counts, NAMESPACES, {}, now_us))
     hourly = [job for job in jobs if job not in scanned]
     scanned.update(hourly)
     tables = reader.runs(jobs, runs_needed()), reader.job_hours(hourly or ["none"], 1_500)
@@ -54,11 +55,8 @@ def from_scratch(folder: Path, after: int, now_us: Instant, scanned: set[JobId])
         known = [finding for finding in recorded if finding.job_id == job]
         findings += watch(job, runs, now_us, hours, known, is_hourly=job in hourly)
     gaps = [finding for finding in findings if finding.signal == Signal.CADENCE]
-    by_job = {job: [f for f in recorded if f.job_id == job] for job in jobs}
-    others = [
-        f for f in findings if f not in gaps and not is_covered_by_shared_failure(f, shared, by_job)
-    ]
-    return [*(f for f, _ in shared), *others, *shared_gaps(gaps, recorded, NAMES, NAMESPACES)]
+    others = without_repeats((f for f in findings if f not in gaps), shared, by_job(recorded))
+    return [*shared, *others, *shared_gaps(gaps, recorded, NAMES, NAMESPACES)]
 
 
 def runs_of_round(number: int, chance: np.random.Generator) -> Iterator[Row]:
@@ -163,7 +161,7 @@ def test_a_reader_lists_the_files_again_after_a_merge(tmp_path: Path) -> None:
         assert reader.count() == 1
         [segment] = live_paths(tmp_path, "executions")
         segment.rename(segment.with_name("seg-1-2.parquet"))
-        assert reader.run_counts(0) == [("job", 1, 1, 0)]
+        assert reader.run_counts(0) == [("job", 1, 1, 0, MONDAY_US, MONDAY_US)]
 
 
 def test_a_cached_job_gets_an_anomaly_when_its_metric_drops_to_zero(tmp_path: Path) -> None:

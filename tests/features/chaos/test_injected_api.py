@@ -78,7 +78,7 @@ async def test_models_and_objectives_exclude_injected_faults(door):
         runs = Runs.of_table(table, "UTC")
         assert runs.ids.tolist() == real
         assert np.nanmax(Cadence().judge(runs.only(slice(1, None))).score) < 1
-    assert [failure.execution_id for failure in reader.failures(0)[0]] == real[-1:]
+    assert [failure.execution_id for failure in reader.failures(0)] == real[-1:]
     assert sum(hour.runs for hour in door.queries.week_profile("job_a")) == len(real)
     canary = Canary(begun_us=(0,), base=1, version=2, rule=CanaryRule(steps=(50,)))
     assert len(canary_version_runs(door.history, door.store.view, "job_a", canary)) == len(real)
