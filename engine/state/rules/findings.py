@@ -21,6 +21,8 @@ from engine.state.state import State
 
 ANOMALY_RETENTION_US = 30 * 86_400_000_000
 """How long a resolved anomaly is stored after its last run, so it is not reported again."""
+CROWDED_RETENTION_US = 8 * 86_400_000_000
+"""The same near `FINDINGS_MAX`, as after outages of many jobs. Detectors report the last 7 days."""
 
 FINDINGS_MAX = 10_000
 WORSENING_FACTOR = 1.25
@@ -54,7 +56,8 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
         elif reported.group != stored.group:
             changed += 1
             yield FindingChanged(finding=replace(stored, group=reported.group), job=job)
-    before = state.expiry_cutoff(ANOMALY_RETENTION_US)
+    is_crowded = context.rules.groups_anomalies and len(state.findings) > 0.9 * FINDINGS_MAX
+    before = state.expiry_cutoff(CROWDED_RETENTION_US if is_crowded else ANOMALY_RETENTION_US)
     if any(_is_old(finding, before) for finding in state.findings.values()):
         yield FindingsForgotten(before_us=before)
     return Accepted(value=changed)

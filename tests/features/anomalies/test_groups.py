@@ -46,6 +46,7 @@ async def test_a_group_is_one_anomaly_and_each_job_keeps_its_own(door, client):
     [group], [own] = await listed(), await listed("job_id=default/b")
     assert (own["job_name"], own["group_id"]) == ("b", group["id"])
     assert len(await listed("grouped=false")) == 3
+    assert (await client.get(f"/api/v1/comments?about=finding/{group['id']}")).is_success
 
     await client.post(f"/api/v1/findings/{own['id']}/resolve")
     assert await listed("state=resolved") == []
@@ -73,6 +74,17 @@ def test_a_group_is_one_incident_that_reaches_the_rule_of_each_job():
     for name, sent in zip("dabc", ([("pager", "resolved")], [], [], RESOLVED), strict=True):
         story.log.ok(ChangeFinding(id=f"fin_job_{name}", state=FindingState.RESOLVED))
         assert settle(story) == sent
+
+
+def test_past_outages_make_room_for_new_anomalies(monkeypatch):
+    monkeypatch.setattr("engine.state.rules.findings.FINDINGS_MAX", 3)
+    story = NotifierScenario(*"abc")
+    story.log.live(5 * DAY_US)
+    past = (outlier(f"job_{name}", DAY_US, state=FindingState.RESOLVED) for name in "ab")
+    story.log.ok(record(story.view, *past))
+    assert len(story.view.findings()) == 2
+    story.log.ok(record(story.view, outlier("job_c")))
+    assert [finding.job_id for finding in story.view.findings()] == ["job_c"]
 
 
 def test_joining_a_group_does_not_resolve_an_incident():
