@@ -292,8 +292,7 @@ def _show_anomaly(console: Console, identity: str) -> None:
             _members(console, finding, members)
     if data:
         detector_choice(data)
-    subject = members[0] if members else finding  # a group has no record of its own
-    comments(console, f"finding/{subject['id']}", finding["namespace"])
+    comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 
 def _members(console: Console, group: types.Finding, members: list[types.AnomalyMember]) -> None:

@@ -110,9 +110,10 @@ async def _resolve_subject(services: Services, name: str) -> CommentSubject:
     if subject_type == "job":
         job = find_job(services, ref)
         return CommentSubject(f"job/{job.id}", job.namespace, job.id)
-    if subject_type == "finding" and (finding := services.view.finding(ref)) is not None:
-        namespace = (services.view.job(finding.job_id) or finding).namespace
-        return CommentSubject(name, namespace, finding.job_id)
+    for finding in services.view.findings() if subject_type == "finding" else ():
+        if ref in (finding.id, finding.group):  # a group has the comments of its first member
+            namespace = (services.view.job(finding.job_id) or finding).namespace
+            return CommentSubject(f"finding/{finding.id}", namespace, finding.job_id)
     if subject_type == "run":
         run = await find_execution(services, ref)
         return CommentSubject(name, run["namespace"], run["job_id"])
