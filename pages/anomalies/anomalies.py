@@ -100,7 +100,7 @@ def _overview(console: Console) -> None:
     }
 
     def fetch(page: PageRequest) -> Rows[types.Finding]:
-        query = filters | page.query | {"sort": "harm"}
+        query = filters | page.query | {"sort": "harm", "grouped": "true"}
         listed: types.Findings = console.client.request("GET", "/api/v1/findings", query)
         return Rows(listed["findings"], listed["total"], listed["next_cursor"])
 
@@ -202,8 +202,8 @@ def _await_findings(console: Console, shown: types.AnomalyAnalysis) -> None:
 
 
 def _count_anomalies(console: Console) -> int:
-    page = console.client.findings.list(namespace=console.namespace or None, limit=1).first()
-    return page["total"]
+    pages = console.client.findings.list(namespace=console.namespace or None, grouped=True, limit=1)
+    return pages.first()["total"]
 
 
 def _show_all() -> None:

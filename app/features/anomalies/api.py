@@ -121,11 +121,14 @@ async def list_findings(
         FeedbackName | None, Query(description="Only anomalies with this feedback.")
     ] = None,
     grouped: Annotated[
-        bool,
+        bool | None,
         Query(
-            description="List a group of anomalies as one, unless `job_id` or `feedback` is given."
+            description=(
+                "List a group of anomalies as one, unless `job_id` or `feedback` is given. By "
+                "default, only jobs that fail together are listed as one."
+            )
         ),
-    ] = True,
+    ] = None,
 ) -> Reply[Findings]:
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
@@ -140,8 +143,11 @@ async def list_findings(
         and (only_type is None or anomaly_type(finding) == only_type)
         and (feedback is None or finding.feedback == feedback)
     ]
-    is_grouped = grouped and not (only or feedback)
-    groups = by_group(selected) if is_grouped else {finding.id: [finding] for finding in selected}
+    groups: dict[str, list[Finding]] = {}
+    for finding in selected:
+        is_grouped = finding.signal == "failures" if grouped is None else grouped
+        group = finding.group if is_grouped and not (only or feedback) else ""
+        groups.setdefault(group or finding.id, []).append(finding)
     listed = map(combined, groups.values())
     matching = [finding for finding in listed if states is None or finding.state.value in states]
     order = {"newest": _newest_first, "longest": _longest_first, "harm": _most_harmful_first}[sort]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 import typer
 
 from app.cli.conventions import JOB
-from app.cli.listing import InNamespace, Listing, list_command
+from app.cli.listing import InNamespace, ListFormat, Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, show, write
 from app.cli.session import connected
@@ -69,6 +69,7 @@ def list_findings(
         feedback=feedback,
         namespace=namespace,
         sort=sort,
+        grouped=listing.output is ListFormat.TABLE or None,  # scripts expect each job's anomaly
         limit=listing.page_size,
     )
     listing.show(pages, "findings", COLUMNS)

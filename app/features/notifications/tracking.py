@@ -138,10 +138,8 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         return True
     if job.namespace != incident.namespace and is_shared(incident) and not incident.job_name:
         return True
-    if incident.key.startswith(PAUSE_TOPIC) or incident.kind in (
-        AlertKind.NOT_DONE,
-        AlertKind.FINDING,
-    ):
+    is_condition = incident.kind in (AlertKind.NOT_DONE, AlertKind.FINDING)
+    if is_condition or incident.key.startswith(PAUSE_TOPIC):
         return True  # its alert lasts as long as the condition
     if incident.kind is AlertKind.WARNING:
         return False  # see `without_warnings`

@@ -1580,7 +1580,8 @@ class AsyncFindings(AsyncAsking):
                 list resolved ones last.
             namespace: Only anomalies of jobs in this namespace.
             feedback: Only anomalies with this feedback.
-            grouped: List a group of anomalies as one, unless `job_id` or `feedback` is given.
+            grouped: List a group of anomalies as one, unless `job_id` or `feedback` is given. By
+                default, only jobs that fail together are listed as one.
         """
         return AsyncPages(
             self._asks,

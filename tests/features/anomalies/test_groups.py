@@ -43,13 +43,13 @@ async def test_a_group_is_one_anomaly_and_each_job_keeps_its_own(door, client):
     for name in "abc":
         job = (await client.post("/api/v1/jobs", json=JOB | {"name": name})).json()["data"]
         door.store.apply(record(door.store.view, outlier(job["id"], door.clock.now_us())))
-    [group], [own] = await listed(), await listed("job_id=default/b")
+    [group], [own] = await listed("grouped=true"), await listed("job_id=default/b")
     assert (own["job_name"], own["group_id"]) == ("b", group["id"])
-    assert len(await listed("grouped=false")) == 3
+    assert len(await listed()) == 3
     assert (await client.get(f"/api/v1/comments?about=finding/{group['id']}")).is_success
 
     await client.post(f"/api/v1/findings/{own['id']}/resolve")
-    assert await listed("state=resolved") == []
+    assert await listed("grouped=true&state=resolved") == []
     url = f"/api/v1/findings/{group['id']}"
     muted = (await client.post(f"{url}/mute", headers={"Idempotency-Key": "k"})).json()["data"]
     assert [member["state"] for member in muted["members"]] == ["muted", "resolved", "muted"]
