@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from app.node.remote_clusters import ClusterClient, ClusterRequestError
+from engine.core.alarms import AlarmCode
 
 if TYPE_CHECKING:
     from packaging.version import Version
@@ -35,6 +36,7 @@ class _Status(msgspec.Struct, kw_only=True):
     healthy: bool = True
     held: bool = False
     alarms: list[str] = []  # a struct copies its default
+    alarm_details: list[dict[str, Any]] = []
     uptime_s: float = 0.0
 
 
@@ -120,12 +122,18 @@ def _oldest_version(status: _Status) -> str:
 def _health_problems(status: _Status) -> list[str]:
     """List a cluster's problems that need attention, most severe first."""
     away = [node.node_id for node in status.nodes if not node.connected]
+    # An absent worker is no reason to hold back an upgrade of the nodes.
+    workers = [
+        row.get("message")
+        for row in status.alarm_details
+        if row.get("code") == AlarmCode.WORKER_LOST
+    ]
     return [
         *(["it has no leader"] if status.leader is None else []),
         *(["the responding node cannot serve requests"] if not status.healthy else []),
         *([f"no connection to {', '.join(away)}"] if away else []),
         *(["it is in standby and runs no jobs"] if status.held else []),
-        *status.alarms,
+        *(alarm for alarm in status.alarms if alarm not in workers),
     ]
 
 
