@@ -11,7 +11,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.incident import AffectedJob, Incident, Message, NotificationReason
 
 UPDATE_FIRST_US: Final = 2_000_000
-"""Delay for collecting jobs that join an incident. It quadruples with each update to a channel."""
+"""Delay for collecting jobs that join an incident. It doubles with each update to a channel."""
 UPDATE_MAX_US: Final = 300_000_000
 JOBS_NAMED: Final = 10
 REPEATS_MAX: Final = 10
@@ -79,7 +79,7 @@ class Outbox:
             message.news is NotificationReason.UPDATED and message.made_us >= first.made_us
             for message in self._sent_to(first.channel)
         )
-        return self._now - joined_us >= min(UPDATE_FIRST_US << 2 * min(updates, 10), UPDATE_MAX_US)
+        return self._now - joined_us >= min(UPDATE_FIRST_US << min(updates, 10), UPDATE_MAX_US)
 
     def remind(self, channel: str, jobs: list[JobId], interval_us: int) -> None:
         """Send a reminder if the channel's last message is old enough and no longer waiting."""

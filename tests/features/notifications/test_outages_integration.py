@@ -61,4 +61,4 @@ def test_each_cause_sends_one_message_when_it_begins_and_one_when_it_ends(tmp_pa
         (tmp_path / "fixed").touch()
         node.request("POST", "/api/v1/repairs", json={"namespace": "default"})
         wait_for(lambda: events()["Resolved"] == 3 and len(hook.arrivals) == len(box.mails))
-        assert events() <= Counter({"": 3, "More jobs affected": 3, "Resolved": 3})
+        assert events() <= Counter({"": 3, "More jobs affected": 5, "Resolved": 3})
