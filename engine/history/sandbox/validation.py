@@ -64,7 +64,7 @@ class ValidatedQuery(NamedTuple):
     lists_tables: bool
     parameters: frozenset[str]
     has_plan: bool
-    has_unqualified_cause: bool
+    has_unqualified_cause: bool = False
 
 
 def sql_error(reason: str, hint: str = _QUERY_HINT) -> InvalidDocument:

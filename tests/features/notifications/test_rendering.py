@@ -203,6 +203,6 @@ async def test_the_last_message_has_one_command_that_repairs_all_jobs(pipeline, 
 
 async def test_the_first_message_names_the_jobs_that_may_be_blocked(pipeline):
     await pipeline.add_chain()
-    record = about(pipeline.door, "extract", namespace="default")
+    record = about(pipeline.door, "extract")
     text = (await render(pipeline.door, record)).text
     assert "Also depend on it: default/load, default/report\n" in text
