@@ -109,9 +109,8 @@ def _unrecorded_alarms(alarms: Sequence[str], incidents: Sequence[types.Incident
     """Return the alarms without an incident, as when the cluster has no channel or no leader."""
     recorded = {mask(row["title"]) for row in incidents if row["kind"] == "alarm"}
     return [
-        Problem(alarm, badge("new", "red"), title, Link("cluster", {}), details)
-        for alarm in dict.fromkeys(alarms)
-        for title, _, details in [alarm.partition(": ")]
+        Problem(title + details, badge("new", "red"), title, Link("cluster", {}), details)
+        for title, _, details in (alarm.partition(": ") for alarm in dict.fromkeys(alarms))
         if mask(title) not in recorded
     ]
 

@@ -209,14 +209,14 @@ def _shared_incident_repairs(services: Services, job: Job) -> list[Repair]:
     return [
         Repair(
             "Check what the failing jobs have in common",
-            f"{incident.title}: {incident.jobs_total - 1} other jobs are failing too.",
+            f"{incident.title}: {len(incident.root_jobs) - 1} other jobs are failing too.",
             "shared",
             "high",
-            incident.jobs_total,
-            incident.jobs_total,
+            len(incident.root_jobs),
+            len(incident.root_jobs),
         )
         for incident in services.view.incidents()
-        if incident.is_open and incident.jobs_total > 1 and job.id in incident.jobs
+        if incident.is_open and len(incident.root_jobs) > 1 and job.id in incident.root_jobs
     ]
 
 

@@ -57,7 +57,7 @@ class Attachment(NamedTuple):
 
 
 class Operation(Enum):
-    """What a notification does to the alert that its `thread` identifies. A notice has no alert."""
+    """The effect of a notification on the alert with its `thread`. A notice has no alert."""
 
     OPEN = auto()
     UPDATE = auto()

@@ -50,6 +50,7 @@ UNFILTERED_MEMBERS = frozenset(
             "has_workers",
             "worker",
             "silent_workers",
+            "stopped_workers",
             "outcome_for_backfill",
             "repair_position",
             "is_occupied",

@@ -75,7 +75,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     story = NotifierScenario("bad", "good")
     invalid = Draft(kind="rule", namespace="default", name="a", body={"after": "never"})
     story.log.ok(ApplyResources(save=(invalid,)))
-    story.define("rule", "b", longer_than="1h")
+    story.define("rule", "b", longer_than="1h", incident_per_job=True)
     injector.fail(conditions, "_long_run_alerts", lambda *_: True)
     injector.fail(routing, "_reported_jobs", lambda _view, rule, *_: rule.key.endswith("/b"))
     injector.fail(

@@ -201,7 +201,7 @@ def test_the_later_of_two_deadlocked_runs_fails_with_the_reason(fan_out):
     for committed in flows.committed:
         collector.on_committed(committed)
     _, alerts = collector.after(0, now=0)
-    assert not any(alert.group and alert.group.target for alert in alerts), "no request was sent"
+    assert not any(alert.group and alert.group.outage for alert in alerts), "no request was sent"
 
 
 @pytest.mark.parametrize("concurrency", ["forbid", "replace"])

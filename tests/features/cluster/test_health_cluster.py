@@ -1,4 +1,4 @@
-"""What a channel receives when real nodes die, restart, join and leave."""
+"""Tests the messages that a channel receives when real nodes die, restart, join and leave."""
 
 import json
 
