@@ -12,7 +12,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Final, Literal
 
-from msgspec import UNSET, UnsetType, field, structs
+from msgspec import UNSET, UnsetType, field
 
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
@@ -192,23 +192,6 @@ class Incident(Record, frozen=True, kw_only=True):
         """Return a channel's first message, escalation or resolution since the last opening."""
         identity = self.message(channel, news, 0).id
         return next((message for message in self.messages if message.id == identity), None)
-
-    def for_channel(self, channel: str) -> Incident:
-        """Return the incident as a channel knows it, which may receive only some of its jobs."""
-        known, first = self, self.find_message(channel, NotificationReason.OPENED)
-        if (
-            self.first_us
-            and self.affected
-            and first
-            and len(first.jobs) == 1
-            and first.jobs != self.jobs[:1]
-        ):
-            known = structs.replace(known, job_name=self.affected[first.jobs[0]].name)
-        if self.is_open and (end := self.find_message(channel, NotificationReason.RESOLVED)):
-            notified = [key for key, job in self.affected.items() if channel in job.notified]
-            jobs = tuple(filter(self.recovered_us, notified or self.jobs))
-            known = structs.replace(known, resolved_us=end.made_us, jobs=jobs, jobs_total=len(jobs))
-        return known
 
     def recovered_us(self, job_id: JobId) -> Instant:
         """Return when a job in the incident recovered; 0 if it has not, or is not tracked."""

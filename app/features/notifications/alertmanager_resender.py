@@ -61,10 +61,10 @@ class AlertmanagerResender:
             if may_be_alertmanager(channel) and self._view.is_active(channel)
         }
         current = defaultdict(list)
-        for stored in self._view.incidents():
-            latest = {message.channel: message for message in stored.messages}
+        for incident in self._view.incidents():
+            latest = {message.channel: message for message in incident.messages}
             for channel in channels & latest.keys():
-                incident, message = stored.for_channel(channel), latest[channel]
+                message = latest[channel]
                 if message.news is not NotificationReason.RESOLVED:
                     is_current = incident.is_open
                 else:

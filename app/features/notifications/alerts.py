@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -97,6 +98,11 @@ def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> It
             for job_id in incident.jobs or ("",):
                 if not incident.recovered_us(job_id):
                     yield alert._replace(job_id=job_id)
+
+
+def digest(*texts: str) -> str:
+    """Return a short hash, because the key of an incident must not quote a log."""
+    return sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
 
 
 def name_of(job: Job) -> str:

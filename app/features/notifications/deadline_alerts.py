@@ -51,6 +51,7 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
     group = AlertGroup(f"{topic}:{until}", f"{{jobs}} were not done by {rule.spec.done_by}")
     for key, (job, fire_us) in due.items():
         if cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]):
+            lost = [work.run for work in outcomes[key] if work.outcome.is_loss]
             yield job_alert(
                 AlertKind.NOT_DONE,
                 topic,
@@ -60,6 +61,7 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
                 observed_at=now,
                 cause=cause,
                 group=group,
+                execution_id=lost[-1] if lost else "",
             )
 
 
@@ -138,4 +140,4 @@ def _why_not_done(
     if not later:
         return "no run has succeeded"
     latest = (lost or later)[-1]
-    return "it failed" if latest.outcome is Outcome.FAILED else f"it did not run: {latest.reason}"
+    return f"it {'failed' if latest.outcome is Outcome.FAILED else 'did not run'}: {latest.reason}"

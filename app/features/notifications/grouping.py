@@ -1,7 +1,8 @@
 """Assigns each alert to the incident about its cause.
 
 An incident is never shared across namespaces. Each team can therefore see and acknowledge its
-incidents, and no message contains another team's job names or output.
+incidents, and no message contains another team's job names or output. For the same reason, jobs
+whose alerts are routed differently do not share one: a response to it would silence the others.
 """
 
 from __future__ import annotations
@@ -12,20 +13,29 @@ from dataclasses import dataclass, field
 from itertools import chain, count
 from typing import Final, NamedTuple
 
-from app.features.notifications.alerts import RECURRENCE_WINDOW_US, Alert, AlertGroup, job_in
+from app.features.notifications.alerts import (
+    RECURRENCE_WINDOW_US,
+    Alert,
+    AlertGroup,
+    digest,
+    job_in,
+)
 from app.features.notifications.rules import Rule
+from engine.core.clock import DAY_US, HOUR_US
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
-from engine.model.incident import AlertKind, Incident, NotificationReason
+from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
 JOBS_MAX: Final = 1_000
 """Maximum number of jobs in one incident. Further jobs open another incident."""
 SEPARATE_MAX: Final = 5
-"""Up to this many jobs with only a symptom in common get separate incidents."""
+"""Maximum number of separate incidents for a symptom, or for the different routes of a cause."""
 CAUSES_MAX: Final = 3
 """Maximum number of incidents for a job whose cause keeps changing. Further causes are updates."""
+ACKNOWLEDGED_US: Final = 12 * HOUR_US
+"""How long an acknowledgement also covers the jobs that join. Later ones open a new incident."""
 _LOSS_TOPICS: Final = ("failed:", "lost", "missed", "heartbeats")
 """How the keys of incidents about failed and missed runs start."""
 
@@ -60,18 +70,12 @@ class _Membership(NamedTuple):
 
 @dataclass
 class _OpenIncident:
-    """An incident that is `stored`, or that the alerts of this pass open.
-
-    Attributes:
-        is_closed: it takes no further jobs.
-        answered_rules: once a user has acknowledged or snoozed it, the alert rules of its jobs.
-    """
+    """An incident that is `stored`, or that the alerts of this pass open."""
 
     namespace: str
     stored: Incident | None = None
     jobs: set[JobId] = field(default_factory=set)
     is_closed: bool = False
-    answered_rules: set[str] | None = None
 
 
 class Grouper:
@@ -84,7 +88,9 @@ class Grouper:
         self._open: dict[str, _OpenIncident] = {}
         self._memberships = defaultdict[JobId, dict[str, _Membership]](dict)
         self._parts = defaultdict[str, list[str]](list)
-        """The keys of the stored open incidents of each cause."""
+        """The keys of the stored open incidents of each cause and route."""
+        self._routes = defaultdict[str, set[str]](set)
+        """The routes for which each cause has an open incident."""
         self._with_symptom = defaultdict[tuple[str, str], set[JobId]](set)
 
     def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
@@ -109,8 +115,13 @@ class Grouper:
         """Index the open incidents, and all that these jobs have been part of."""
         for incident in self._incidents:
             if incident.is_open:
-                self._open[incident.key] = self._described(incident)
-                self._parts[incident.key.partition("#")[0]].append(incident.key)
+                self._open[incident.key] = _OpenIncident(
+                    incident.namespace, incident, {*incident.jobs}, self._is_closed(incident)
+                )
+                first_part = incident.key.partition("#")[0]
+                self._parts[first_part].append(incident.key)
+                cause, _, route = first_part.rpartition("/")
+                self._routes[cause].add(route)
                 symptom, _, job_id = incident.key.rpartition(":")
                 self._with_symptom[symptom, incident.namespace].add(job_id)
             for job_id in job_ids.intersection(incident.affected or incident.jobs):
@@ -122,27 +133,24 @@ class Grouper:
                     incident.recovered_us(job_id) or incident.resolved_us,
                 )
 
-    def _described(self, incident: Incident) -> _OpenIncident:
-        """Describe an incident. It is closed once it is over for a channel, or its cause is."""
-        channels = {message.channel for message in incident.messages}
-        is_closed = any(incident.find_message(key, NotificationReason.RESOLVED) for key in channels)
-        is_closed |= all(
-            0 < incident.recovered_us(job_id) < self._now - RECURRENCE_WINDOW_US
+    def _is_closed(self, incident: Incident) -> bool:
+        """Return whether a failure would be a new outage, although an incident is still open."""
+        return 0 < incident.acknowledged_us < self._now - ACKNOWLEDGED_US or all(
+            self._is_past(incident.recovered_us(job_id))
             for job_id in incident.jobs
             if not incident.is_blocked(job_id)
         )
-        described = _OpenIncident(incident.namespace, incident, {*incident.jobs}, is_closed)
-        if incident.acknowledged_us or incident.is_snoozed(self._now):
-            described.answered_rules = {
-                rule.key
-                for job_id in incident.jobs
-                for rule in self._rules_of(self._view.job(job_id), incident.kind_of(job_id))
-            }
-        return described
 
-    def _rules_of(self, job: Job | None, kind: AlertKind) -> Iterator[Rule]:
-        rules = (rule for rule in self._rules if kind in rule.spec.on)
-        return (rule for rule in rules if job and rule.applies_to(job, kind))
+    def _is_past(self, ended_us: Instant) -> bool:
+        return 0 < ended_us <= self._now - RECURRENCE_WINDOW_US
+
+    def _rules_of(self, kind: AlertKind, *jobs: Job | None) -> Iterator[Rule]:
+        for rule in self._rules:
+            if kind in rule.spec.on and any(job and rule.applies_to(job, kind) for job in jobs):
+                yield rule
+
+    def _routing(self, kind: AlertKind, *jobs: Job | None) -> set[str]:
+        return {rule.routing for rule in self._rules_of(kind, *jobs)}
 
     def _earlier(self, alert: Alert) -> list[_Membership]:
         """Return the job's memberships for problems of an alert's topic, oldest first."""
@@ -159,7 +167,7 @@ class Grouper:
         return any(alert.observed_at <= member.ended_us for member in self._earlier(alert))
 
     def _is_separate(self, alert: Alert) -> bool:
-        return any(rule.spec.incident_per_job for rule in self._rules_of(alert.job, alert.kind))
+        return any(rule.spec.incident_per_job for rule in self._rules_of(alert.kind, alert.job))
 
     def _accepts(self, key: str, alert: Alert) -> bool:
         """Return whether a job can join an incident without being overlooked there."""
@@ -169,8 +177,8 @@ class Grouper:
         is_full = len(incident.jobs) >= JOBS_MAX and alert.job_id not in incident.jobs
         if is_full or incident.is_closed or incident.namespace not in ("", alert.namespace):
             return False
-        rules = (rule.key for rule in self._rules_of(alert.job, alert.kind))
-        return incident.answered_rules is None or incident.answered_rules.issuperset(rules)
+        has_returned = member is not None and self._is_past(member.ended_us)
+        return not (has_returned and incident.stored and incident.stored.acknowledged_us)
 
     def _with_source(self, alert: Alert) -> Alert | None:
         """Assign a workflow to the incident of its step, or a dependent to that of its upstream."""
@@ -181,11 +189,18 @@ class Grouper:
             for job_id in _sources(alert)
             for member in self._memberships[job_id].values()
             if not member.ended_us and member.key.startswith(_LOSS_TOPICS)
+            if alert.failed_step or self._reaches_channels(job_id, member, alert)
         ]
         if not (sources and self._accepts(key := max(sources).key, alert)):
             return None
         run = alert.failed_step.execution_id if alert.failed_step else alert.execution_id
         return alert._replace(key=key, execution_id=run, group=None)
+
+    def _reaches_channels(self, upstream: JobId, member: _Membership, alert: Alert) -> bool:
+        """Return whether an upstream job's alert goes everywhere that its dependent's would."""
+        has_failed = member.key.startswith("failed:") and not member.is_blocked
+        kind = AlertKind.FAILED if has_failed else AlertKind.MISSED
+        return self._routing(alert.kind, alert.job) <= self._routing(kind, self._view.job(upstream))
 
     def _by_cause(self, alert: Alert) -> Alert:
         earlier = [member for member in self._earlier(alert) if not member.is_blocked]
@@ -194,15 +209,11 @@ class Grouper:
                 return alert._replace(key=member.key)
         if self._is_separate(alert):
             return alert._replace(group=None, has_other_cause=alert.kind is AlertKind.FAILED)
-        key = self._cause_key(alert)
-        recent = [
-            member.key
-            for member in earlier
-            if not member.ended_us or self._now - member.ended_us < RECURRENCE_WINDOW_US
-        ]
-        if len(recent) >= CAUSES_MAX and key not in recent and self._accepts(recent[-1], alert):
-            return alert._replace(key=recent[-1], group=None, has_other_cause=True)
-        return alert._replace(key=key)
+        today = [old for old in earlier if not 0 < old.ended_us < self._now - DAY_US]
+        keeps_changing = len(today) >= CAUSES_MAX and not self._is_past(today[-1].ended_us)
+        if keeps_changing and self._accepts(today[-1].key, alert):
+            return alert._replace(key=today[-1].key, group=None, has_other_cause=True)
+        return alert._replace(key=self._cause_key(alert))
 
     def _continues(self, member: _Membership, alert: Alert) -> bool:
         """Return whether an alert is about a problem that its job already has in an incident."""
@@ -229,9 +240,18 @@ class Grouper:
             key = outage
         elif key == outage:  # the failures that have opened the circuit may have an incident
             key = next(self._recent_keys(f"{group.outage}:", alert.namespace), outage)
+        elif not (group.is_general or group.is_presumed or alert.kind is AlertKind.NOT_DONE):
+            key = self._routed_key(key, alert)
         further = (f"{key}#{number}" for number in count(2))
         keys = chain(self._parts[key], [key], further)
         return next(part for part in keys if self._accepts(part, alert))
+
+    def _routed_key(self, cause: str, alert: Alert) -> str:
+        jobs = alert.job, *map(self._view.job, alert.workflows)
+        route, routes = digest(*sorted(self._routing(alert.kind, *jobs))), self._routes[cause]
+        if len(routes) < SEPARATE_MAX:
+            routes.add(route)
+        return f"{cause}/{route}" if route in routes else cause
 
     def _recent_keys(self, start: str, namespace: str) -> Iterator[str]:
         for key, incident in reversed(self._open.items()):

@@ -202,6 +202,7 @@ class Notifier:
                 if not self._is_delivering(incident, message.channel):
                     self._sending.add(message.id)
                     threads.submit(message.channel, partial(self._deliver, incident, message))
+                    await asyncio.sleep(0)  # starting many threads must not delay the scheduler
 
     def _has_work(self, alerts: Sequence[Alert]) -> bool:
         """Return whether a cluster without channels has incidents to record or resolve."""
@@ -284,7 +285,7 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
         return structs.replace(message, due_us=max(later.due_us, clock.now_us()) + FIRST_WAIT_US)
     attempts = message.attempts + 1
     try:
-        send(incident.for_channel(message.channel), message)
+        send(incident, message)
     except Exception as error:  # includes bugs in a channel's library: the message is retried
         now = clock.now_us()
         failure = error if isinstance(error, Undelivered) else Undelivered("")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from msgspec import structs
@@ -43,13 +43,15 @@ class Outbox:
     def announce(self, channel: str, jobs: list[JobId]) -> None:
         """Send a channel an incident's first message, or an update on jobs that joined since."""
         affected, acknowledged_us = self.incident.affected, self.incident.acknowledged_us
-        new = self.unannounced(channel, jobs)
-        joined = [job.joined_us for job in new.values()]
+        new = {
+            job_id: job
+            for job_id in jobs
+            if (job := affected.get(job_id)) and channel not in job.notified
+        }
         # The first message has named the dependents, so they cause no update.
         failed = {job_id: job.joined_us for job_id, job in new.items() if not job.is_blocked}
         if (first := self.incident.find_message(channel, NotificationReason.OPENED)) is None:
-            # An acknowledgement covers only the jobs that were affected at the time.
-            if acknowledged_us and max(joined, default=0) <= acknowledged_us:
+            if acknowledged_us and all(map(self._is_acknowledged, new.values())):
                 return
             self.add(channel, NotificationReason.OPENED, jobs)
         elif failed and self._is_update_due(first, min(failed.values())):
@@ -62,13 +64,10 @@ class Outbox:
         }
         self.incident = structs.replace(self.incident, affected=affected | notified)
 
-    def unannounced(self, channel: str, jobs: Iterable[JobId]) -> dict[JobId, AffectedJob]:
-        """Return those of some jobs about which a channel has not been notified."""
-        return {
-            job_id: job
-            for job_id in jobs
-            if (job := self.incident.affected.get(job_id)) and channel not in job.notified
-        }
+    def _is_acknowledged(self, job: AffectedJob) -> bool:
+        """Return whether a job was affected at the time, and not left out of the messages."""
+        is_known = bool(job.notified) or not self.incident.messages
+        return is_known and job.joined_us <= self.incident.acknowledged_us
 
     def _is_update_due(self, first: Message, joined_us: Instant) -> bool:
         if all(job.recovered_us for job in self.incident.affected.values()):
@@ -94,20 +93,11 @@ class Outbox:
         if sent and sent[-1].made_us < (self.incident.snoozed_until_us or 0) <= self._now:
             self.add(channel, NotificationReason.REMINDER, jobs)
 
-    def open_channels(self) -> list[str]:
-        """Return the channels that were notified of the incident, but not yet of its end."""
-        return [
-            channel
-            for channel in dict.fromkeys(message.channel for message in self.incident.messages)
-            if self.incident.find_message(channel, NotificationReason.OPENED)
-            or self.incident.find_message(channel, NotificationReason.ESCALATED)
-            if not self.incident.find_message(channel, NotificationReason.RESOLVED)
-        ]
-
-    def resolve(self, unresolved: Collection[str] = ()) -> None:
-        """Report the incident's end to its open channels, except the `unresolved` ones."""
-        for channel in self.open_channels():
-            if channel not in unresolved:
+    def resolve(self) -> None:
+        """Report an incident's resolution to the channels notified since it last opened."""
+        openers = NotificationReason.OPENED, NotificationReason.ESCALATED
+        for channel in dict.fromkeys(message.channel for message in self.incident.messages):
+            if any(self.incident.find_message(channel, news) for news in openers):
                 self.add(channel, NotificationReason.RESOLVED)
 
     def age(self, channels: Iterable[str], jobs: Iterable[JobId]) -> int:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
+from threading import Semaphore
 from typing import Final, TypeVar
 
 import structlog
@@ -21,6 +23,7 @@ from app.features.notifications.rules import rules_of
 from app.features.notifications.run_facts import RunFacts, read_run_facts
 from app.features.notifications.schemas import IncidentSummary
 from app.features.notifications.sending import NotificationContent, console_page_url
+from app.features.notifications.tracking import CAUSE_MAX
 from app.features.tracing.wiring import trace_url
 from app.features.work.selection import with_downstream
 from app.node.api_services import create_services
@@ -37,6 +40,9 @@ from engine.timing.zones import find_zone
 JOBS_SHOWN: Final = 10
 CAUSE_SHOWN: Final = 500
 SUBJECT_MAX: Final = 200
+READERS_MAX: Final = 2
+"""How many messages read their runs at once, so that a burst does not delay the scheduler."""
+VARIANTS_SHOWN: Final = 3
 TITLE_PREFIXES: Final = {
     NotificationReason.OPENED: "",
     NotificationReason.UPDATED: "More jobs affected: ",
@@ -51,8 +57,14 @@ T = TypeVar("T")
 
 def _facts_cache(node: NodeContext) -> Callable[[ExecutionId, Instant], RunFacts]:
     """Return a reader of a run's facts, which the channels and retries of a message share."""
-    services = node.get(create_services)
-    return lru_cache(256)(lambda run, _made_us: asyncio.run(read_run_facts(services, run)))
+    services, readers = node.get(create_services), Semaphore(READERS_MAX)
+    cached = lru_cache(256)(lambda run, _made_us: asyncio.run(read_run_facts(services, run)))
+
+    def read(run: ExecutionId, made_us: Instant) -> RunFacts:
+        with readers:
+            return cached(run, made_us)
+
+    return read
 
 
 class MessageRenderer:
@@ -66,7 +78,8 @@ class MessageRenderer:
         self._names = self._job_names()
         # The last message takes its subject from the same job as the first.
         first = self._is_over and incident.find_message(message.channel, NotificationReason.OPENED)
-        run = _focused(incident, first or message).execution_id
+        subject = _focused(incident, first or message)
+        run, self._cause = subject.execution_id, subject.cause
         # An incident of an earlier release may be about a run in another namespace.
         self._run = run = run if len(self._names) == len(incident.jobs) else ""
         self._facts, self._outstanding = RunFacts(), OutstandingWork()
@@ -83,7 +96,7 @@ class MessageRenderer:
 
     def render(self) -> NotificationContent:
         incident, message = self._incident, self._message
-        lead, facts = printable(incident.cause)[:CAUSE_SHOWN], self._facts
+        lead, facts = printable(self._cause)[:CAUSE_SHOWN], self._facts
         if self._is_over and not self._is_success:
             lead, facts = f"The problem was: {lead}", RunFacts()
         answer = (
@@ -134,7 +147,7 @@ class MessageRenderer:
             "host": facts.host,
             "target": facts.command or facts.url,
             "date": facts.date,
-            "cause": incident.cause,
+            "cause": self._cause,
         }
         if not template.strip() or not all(map(values.get, SUBJECT_FIELD.findall(template))):
             return incident.title
@@ -153,8 +166,19 @@ class MessageRenderer:
                 [name for key, name in blocked.items() if key not in recovered]
             ),
             "Also depend on it": _listed([] if self._is_over else self._dependents(failing)),
+            "Other errors": "" if self._is_over else self._variants(failing),
             "Recovered": _listed([names[key] for key in recovered]),
         }
+
+    def _variants(self, failing: Sequence[JobId]) -> str:
+        """Return the errors of other jobs that differ in more than numbers, as in a file's name."""
+        seen, variants = {re.sub(r"\d+", "", self._cause[:CAUSE_MAX])}, []
+        for key in filter({*self._incident.root_jobs}.__contains__, failing):
+            job = self._incident.affected.get(key)
+            if job and job.cause and (text := re.sub(r"\d+", "", job.cause)) not in seen:
+                seen.add(text)
+                variants.append(f"{self._names[key]}: {one_line(job.cause)}")
+        return "; ".join(variants[:VARIANTS_SHOWN] + ["…"] * (len(variants) > VARIANTS_SHOWN))
 
     def _dependents(self, failing: Sequence[JobId]) -> list[str]:
         """Return the jobs that may yet be blocked, which would cause no further message."""
@@ -184,6 +208,7 @@ class MessageRenderer:
         incident, success_us = self._incident, 0
         if self._is_success:
             return {"Scheduled": self._local_time(incident.last_us)}
+        missed_us = incident.first_us if incident.kind is AlertKind.MISSED else 0
         failing = self._names.keys() & incident.root_jobs
         # The last success of a fan-out would be that of another entry.
         if len(failing) == 1 and not self._is_over and self._facts.entry is None:
@@ -191,6 +216,7 @@ class MessageRenderer:
             success_us = _optional(lambda: max(read(failing).values(), default=0), 0)
         return {
             "Since": self._local_time(incident.opened_us),
+            "First missed": self._local_time(missed_us or 0),
             "Last success": self._local_time(success_us),
             "Resolved": self._local_time(incident.resolved_us),
             "Still to repair": _listed(self._outstanding.days),

@@ -24,6 +24,7 @@ from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
 from engine.model.kinds.rule import RuleSpec, channel_keys
 from engine.model.resource import Resource
+from engine.model.runs.outcome import Outcome
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 
@@ -64,10 +65,6 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
                 outbox.end_snooze(channel, failing)
                 if spec.remind_every:
                     outbox.remind(channel, failing, parse_duration(spec.remind_every))
-    recovered = [job for job in incident.jobs if incident.recovered_us(job)]
-    if 0 < len(recovered) < len(incident.jobs) and incident.first_us and outbox.open_channels():
-        unannounced = {key for key, jobs in audience.items() if outbox.unannounced(key, jobs)}
-        outbox.resolve(unannounced | _channels_of_failing_jobs(view, rules, incident, now))
     return outbox.incident
 
 
@@ -81,19 +78,6 @@ def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Mes
         if message.channel in _channels(view, rule, names, incident, message.made_us)
     }
     return sorted(links)
-
-
-def _channels_of_failing_jobs(
-    view: View, rules: Sequence[Rule], incident: Incident, now: Instant
-) -> set[str]:
-    """Return the channels that were or may be notified about a job which has not recovered."""
-    failing = {key: job for key, job in incident.affected.items() if not job.recovered_us}
-    channels = {channel for job in failing.values() for channel in job.notified}
-    for rule in rules:
-        if any(_selected(view, rule, incident, job_id) for job_id in failing):
-            channels.update(_channels(view, rule, rule.spec.channels, incident, now))
-            channels.update(rule.recipients, _on_call(view, rule, rule.spec.escalate_to, now))
-    return channels
 
 
 class Router:
@@ -162,8 +146,16 @@ def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bo
     recorded = affected.losses if affected else 0
     if not recorded and incident.kind is not AlertKind.FAILED:
         return True
-    # Failures from below level 5 are not part of the loss.
     loss = view.loss(workflow_id(job.id))
+    if (
+        recorded
+        and incident.first_us
+        and incident.kind is AlertKind.FAILED
+        and loss
+        and loss.outcome is Outcome.FAILED
+    ):
+        return recorded >= threshold  # a later failure with another cause has its own incident
+    # Failures from below level 5 are not part of the loss.
     current = max(last.failures, loss.count if loss else 0) if last else 0
     return max(recorded, current) >= threshold
 

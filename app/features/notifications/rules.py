@@ -39,6 +39,17 @@ class Rule(NamedTuple):
     recipients: tuple[str, ...] = ()
     reports_all: bool = False
 
+    @property
+    def routing(self) -> str:
+        """A text that is equal for rules which notify the same channels at the same times."""
+        spec = self.spec
+        channels = [
+            sorted(channel_keys(names, self.namespace))
+            for names in (spec.channels, spec.escalate_to)
+        ]
+        quiet = spec.quiet and (spec.quiet, spec.timezone)
+        return repr((channels, spec.after, quiet, spec.escalate_after, spec.remind_every))
+
     def may_notify(self, channel: str, namespace: str) -> bool:
         """Return whether a channel may be notified about a namespace, or the cluster if it is "".
 

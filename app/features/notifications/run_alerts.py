@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from hashlib import sha256
 from typing import Final
 
 from app.features.notifications.alerts import (
     Alert,
     AlertGroup,
+    digest,
     job_alert,
     name_of,
 )
@@ -96,12 +96,12 @@ def _failure_group(event: ExecutionEnded) -> AlertGroup:
     if target and uses_shared_server(job.spec.protocol):
         title, outage = f"Jobs that call {target} fail", outage_group(target).key
         if result and result.status_code in _TARGET_DOWN_CODES and not result.is_injected_failure:
-            return AlertGroup(f"{outage}:{_digest(cause.masked)}", title, outage)
-        return AlertGroup(f"failed:{_digest(target, cause.masked)}", title)
+            return AlertGroup(f"{outage}:{digest(cause.masked)}", title, outage)
+        return AlertGroup(f"failed:{digest(target, cause.masked)}", title)
     if cause.is_explained and not (result and result.outcome is AttemptOutcome.TIMEOUT):
-        return AlertGroup(f"failed:{_digest(cause.masked)}", "{jobs} failed with the same cause")
+        return AlertGroup(f"failed:{digest(cause.masked)}", "{jobs} failed with the same cause")
     # An exit status or a timeout suggests a common cause only if many jobs of one host have it.
-    key = f"failed:{_digest(target or job.id, cause.masked)}"
+    key = f"failed:{digest(target or job.id, cause.masked)}"
     return AlertGroup(key, "{jobs} failed", is_presumed=True)
 
 
@@ -109,11 +109,6 @@ def outage_group(target: str) -> AlertGroup:
     """Return the cause of the runs that wait for a target's circuit breaker."""
     key = f"failed:{target}"
     return AlertGroup(key, f"{target} is not responding", outage=key, is_general=True)
-
-
-def _digest(*texts: str) -> str:
-    """Return a short hash, because the key of an incident must not quote a log."""
-    return sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
 
 
 def is_behind_open_circuit(view: View, run: Execution) -> bool:
@@ -197,7 +192,7 @@ def _missed_run_alert(
     names = job.spec.depends_on if reason is Reason.DEPENDENCY else ()
     works = (view.dependency_outcome(other.id, fire_us) for other in map(view.job, names) if other)
     unmet = [work for work in works if work and work.status is not Status.SUCCESS]
-    key = f"lost:{reason}:{_digest(*sorted(work.job_id for work in unmet))}"
+    key = f"lost:{reason}:{digest(*sorted(work.job_id for work in unmet))}"
     return job_alert(
         AlertKind.MISSED,
         "lost",
@@ -241,7 +236,7 @@ def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Insta
         observed_at=seen_us,
         cause=f"{warnings[0]}{more}" if warnings else "",
         execution_id=event.execution.id,
-        group=AlertGroup(f"warning:{_digest(shared)}", "{jobs} succeeded with the same warning"),
+        group=AlertGroup(f"warning:{digest(shared)}", "{jobs} succeeded with the same warning"),
         runs_disabled=not event.job.enabled,
         is_over=not warnings,
     )

@@ -138,8 +138,9 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         return True
     if job.namespace != incident.namespace and is_shared(incident) and not incident.job_name:
         return True
-    is_condition = incident.kind in (AlertKind.NOT_DONE, AlertKind.FINDING)
-    if is_condition or incident.key.startswith(PAUSE_TOPIC):
+    if incident.kind is AlertKind.NOT_DONE:  # its alert also ends on a day without a fire time
+        return not ((loss := view.loss(job_id)) and loss.fire_us >= failure.fire_us)
+    if incident.kind is AlertKind.FINDING or incident.key.startswith(PAUSE_TOPIC):
         return True  # its alert lasts as long as the condition
     if incident.kind is AlertKind.WARNING:
         return False  # see `without_warnings`

@@ -155,7 +155,7 @@ def _plan_lines(plan: types.RepairDetail) -> list[str]:
     if left_out:
         lines += ["", "Left out:", *_table(left_out[:SHOWN_MAX], "reason"), *_omitted(left_out)]
     codes = {work["code"] for work in left_out}
-    if "blocked" in codes:
+    if "blocked" in codes and "needs_force" not in codes:
         lines.append(
             "Repair the upstream job with --downstream. If it was paused or disabled, add "
             "--which incomplete, and give the first such day as --since."

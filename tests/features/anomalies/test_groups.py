@@ -8,7 +8,7 @@ from engine.model.finding import FindingState
 from engine.state.messages.findings import ChangeFinding, RecordFindings
 from tests.engine.history.events import make_finding
 from tests.features.anomalies.test_api import JOB
-from tests.features.notifications.test_job_incidents import UPDATED, deliver, settle
+from tests.features.notifications.test_job_incidents import deliver, settle
 from tests.features.notifications.test_planning import OPENED, RESOLVED, NotifierScenario
 
 
@@ -68,10 +68,12 @@ def test_a_group_is_one_incident_that_reaches_the_rule_of_each_job():
     assert settle(story) == OPENED
     deliver(story)
     story.log.ok(record(story.view, outlier("job_d")))
-    assert {*settle(story)} == {*UPDATED, ("pager", "opened")}
-    assert story.incident.title == "a and 3 other jobs have the same anomaly"
+    assert {*settle(story)} == {*OPENED, ("pager", "opened")}
+    assert story.view.incidents()[0].title == "a and 2 other jobs have the same anomaly"
     deliver(story)
-    for name, sent in zip("dabc", ([("pager", "resolved")], [], [], RESOLVED), strict=True):
+    for name, sent in zip(
+        "dabc", ([*RESOLVED, ("pager", "resolved")], [], [], RESOLVED), strict=True
+    ):
         story.log.ok(ChangeFinding(id=f"fin_job_{name}", state=FindingState.RESOLVED))
         assert settle(story) == sent
 

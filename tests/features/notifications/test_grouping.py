@@ -93,8 +93,8 @@ def test_a_channel_is_paged_and_released_by_its_own_jobs(story):
         assert settle(story) == [("pager", "opened")]
         story.run("b")
         assert settle(story) == [("pager", "resolved")]
-        known = story.incident.for_channel("channel/default/pager")
-        assert (known.state, known.jobs, known.job_name) == ("resolved", ("job_b",), "default/b")
+        assert story.incident.job_name == "default/b"
+        story.log.now += HOUR
     story.run("a")
     assert settle(story) == RESOLVED
 
@@ -109,6 +109,39 @@ def test_a_response_does_not_cover_a_later_job_of_another_rule(story, answer, fi
     fail(story, "b", NO_DATABASE)
     assert settle(story) == OPENED
     assert story.round(15 * MINUTE) == [("pager", "escalated")]
+
+
+@pytest.mark.parametrize("routes_max", [5, 0])
+def test_an_acknowledgement_does_not_silence_another_channel(routes_max, monkeypatch):
+    monkeypatch.setattr("app.features.notifications.grouping.SEPARATE_MAX", routes_max)
+    story = NotifierScenario(*"ab", **COMMAND)
+    story.define("channel", "day")
+    story.define("rule", "default", channels=["ops"])
+    story.define("rule", "day", jobs=["b"], channels=["day"], quiet="22:00-07:00")
+    for name in "ab":
+        fail(story, name, NO_DATABASE)
+    assert settle(story) == OPENED
+    story.log.ok(AnswerIncident(id=story.view.incidents()[0].id))
+    assert story.round(8 * HOUR) == [("day", "opened")]
+
+
+@pytest.mark.parametrize(("name", "later_us"), [("b", HOUR), ("c", DAY)])
+def test_an_old_acknowledgement_does_not_cover_a_new_outage(story, name, later_us):
+    fail(story, "b", NO_DATABASE)
+    settle(story)
+    story.log.ok(AnswerIncident(id=story.incident.id))
+    story.run("b")
+    assert settle(story) + story.round(later_us) == []
+    fail(story, name, NO_DATABASE)
+    assert settle(story) == OPENED
+
+
+def test_a_threshold_reports_only_the_cause_that_reaches_it():
+    story = NotifierScenario("a", **COMMAND)
+    story.define("rule", "default", after=3)
+    for cause, expected in (("no file", []), ("no disk", []), ("no route", OPENED)):
+        fail(story, "a", cause)
+        assert settle(story) + story.round(DAY) == expected
 
 
 def test_a_snooze_holds_back_reminders_and_ends_with_one(story):

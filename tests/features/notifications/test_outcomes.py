@@ -411,3 +411,12 @@ async def test_incidents_are_recorded_without_a_channel(cluster):
         end(cluster.fire())
         assert await cluster.notified() == []
         assert [incident.state for incident in cluster.view.incidents()] == [state]
+
+
+async def test_a_deadline_stays_missed_on_a_day_without_a_fire_time(cluster):
+    cluster.save("rule/default/default", on=["not_done"], jobs=["a"], done_by="13:00")
+    cluster.add(next_us=NOW + HOUR, schedule="0 11 2 * *")
+    cluster.fail(cluster.fire_before(NOW + HOUR + 31 * DAY))
+    for days, expected in enumerate((LATE, [])):
+        cluster.now = NOW + 3 * HOUR + days * DAY
+        assert await cluster.notified() == expected
