@@ -34,6 +34,10 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     idle(page)
     runs = page.get_by_test_id("stMetricValue").first
     expect(runs).to_have_text(re.compile("[2-9]"))  # without any interaction
+    # On a busy machine, a redraw can swallow a key press or a step back.
+    node.request("PATCH", f"/api/v1/jobs/{job}", json={"schedule": "@yearly"})
+    page.reload()
+    idle(page)
 
     page.keyboard.press("x")
     expect(page.get_by_text("Run this job now?")).to_be_visible()
