@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 R = TypeVar("R")
-SNOOZES: Final = {"2h": "2 hours", "8h": "8 hours", "1d": "1 day", "7d": "1 week", "0s": "End it"}
+SNOOZES: Final = {"2h": "2 hours", "8h": "8 hours", "1d": "1 day", "7d": "1 week", "0s": "Off"}
 
 
 def incident_state(incident: types.Incident, zone: str) -> Cell:

@@ -26,6 +26,7 @@ from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import Job
+from engine.model.runs.outcome import Outcome
 from engine.state.view import View
 
 JOBS_MAX: Final = 1_000
@@ -33,7 +34,8 @@ JOBS_MAX: Final = 1_000
 SEPARATE_MAX: Final = 5
 """Maximum number of separate incidents for a symptom, or for the different routes of a cause."""
 CAUSES_MAX: Final = 3
-"""Maximum number of incidents for a job whose cause keeps changing. Further causes are updates."""
+OPEN_CAUSES_MAX: Final = 10
+"""Maximum incidents of one job in a day, and at once. Further causes are updates."""
 ACKNOWLEDGED_US: Final = 12 * HOUR_US
 """How long an acknowledgement also covers the jobs that join. Later ones open a new incident."""
 _LOSS_TOPICS: Final = ("failed:", "lost", "missed", "heartbeats")
@@ -116,7 +118,10 @@ class Grouper:
         for incident in self._incidents:
             if incident.is_open:
                 self._open[incident.key] = _OpenIncident(
-                    incident.namespace, incident, {*incident.jobs}, self._is_closed(incident)
+                    incident.namespace,
+                    incident,
+                    {*incident.jobs},
+                    self._is_closed(incident, job_ids),
                 )
                 first_part = incident.key.partition("#")[0]
                 self._parts[first_part].append(incident.key)
@@ -133,13 +138,23 @@ class Grouper:
                     incident.recovered_us(job_id) or incident.resolved_us,
                 )
 
-    def _is_closed(self, incident: Incident) -> bool:
+    def _is_closed(self, incident: Incident, alerting: set[JobId]) -> bool:
         """Return whether a failure would be a new outage, although an incident is still open."""
-        return 0 < incident.acknowledged_us < self._now - ACKNOWLEDGED_US or all(
-            self._is_past(incident.recovered_us(job_id))
-            for job_id in incident.jobs
-            if not incident.is_blocked(job_id)
-        )
+
+        def has_cause(job_id: JobId) -> bool:
+            job, loss = incident.affected.get(job_id), self._view.loss(job_id)
+            if job is None or job.recovered_us:
+                return not self._is_past(incident.recovered_us(job_id))
+            has_failed_since = (
+                loss is not None
+                and loss.outcome is Outcome.FAILED
+                and loss.fire_us > job.fire_us + RECURRENCE_WINDOW_US
+            )
+            return job_id in alerting or not has_failed_since
+
+        own = (job_id for job_id in incident.jobs if not incident.is_blocked(job_id))
+        is_acknowledged_long_ago = 0 < incident.acknowledged_us < self._now - ACKNOWLEDGED_US
+        return is_acknowledged_long_ago or not any(map(has_cause, own))
 
     def _is_past(self, ended_us: Instant) -> bool:
         return 0 < ended_us <= self._now - RECURRENCE_WINDOW_US
@@ -169,6 +184,12 @@ class Grouper:
     def _is_separate(self, alert: Alert) -> bool:
         return any(rule.spec.incident_per_job for rule in self._rules_of(alert.kind, alert.job))
 
+    def _has_threshold(self, alert: Alert) -> bool:
+        """Return whether a rule may not report the job yet, so that it would hold a page open."""
+        rules = self._rules_of(alert.kind, alert.job, *map(self._view.job, alert.workflows))
+        is_loss = alert.kind in (AlertKind.FAILED, AlertKind.MISSED)
+        return is_loss and any(rule.spec.after > 1 for rule in rules)
+
     def _accepts(self, key: str, alert: Alert) -> bool:
         """Return whether a job can join an incident without being overlooked there."""
         incident, member = self._open.get(key), self._memberships[alert.job_id].get(key)
@@ -182,25 +203,25 @@ class Grouper:
 
     def _with_source(self, alert: Alert) -> Alert | None:
         """Assign a workflow to the incident of its step, or a dependent to that of its upstream."""
-        if alert.blocked_by and self._is_separate(alert):
+        if alert.blocked_by and (self._is_separate(alert) or self._has_threshold(alert)):
             return None
         sources = [
             member
             for job_id in _sources(alert)
             for member in self._memberships[job_id].values()
             if not member.ended_us and member.key.startswith(_LOSS_TOPICS)
-            if alert.failed_step or self._reaches_channels(job_id, member, alert)
+            if alert.failed_step or self._is_routed_alike(job_id, member, alert)
         ]
         if not (sources and self._accepts(key := max(sources).key, alert)):
             return None
         run = alert.failed_step.execution_id if alert.failed_step else alert.execution_id
         return alert._replace(key=key, execution_id=run, group=None)
 
-    def _reaches_channels(self, upstream: JobId, member: _Membership, alert: Alert) -> bool:
-        """Return whether an upstream job's alert goes everywhere that its dependent's would."""
+    def _is_routed_alike(self, upstream: JobId, member: _Membership, alert: Alert) -> bool:
+        """Return whether an upstream job's alert is routed like its dependent's."""
         has_failed = member.key.startswith("failed:") and not member.is_blocked
         kind = AlertKind.FAILED if has_failed else AlertKind.MISSED
-        return self._routing(alert.kind, alert.job) <= self._routing(kind, self._view.job(upstream))
+        return self._routing(alert.kind, alert.job) == self._routing(kind, self._view.job(upstream))
 
     def _by_cause(self, alert: Alert) -> Alert:
         earlier = [member for member in self._earlier(alert) if not member.is_blocked]
@@ -209,10 +230,11 @@ class Grouper:
                 return alert._replace(key=member.key)
         if self._is_separate(alert):
             return alert._replace(group=None, has_other_cause=alert.kind is AlertKind.FAILED)
-        today = [old for old in earlier if not 0 < old.ended_us < self._now - DAY_US]
-        keeps_changing = len(today) >= CAUSES_MAX and not self._is_past(today[-1].ended_us)
-        if keeps_changing and self._accepts(today[-1].key, alert):
-            return alert._replace(key=today[-1].key, group=None, has_other_cause=True)
+        today = sum(old.fire_us > self._now - DAY_US for old in earlier)
+        if today >= CAUSES_MAX or sum(not old.ended_us for old in earlier) >= OPEN_CAUSES_MAX:
+            latest = earlier[-1]
+            if not self._is_past(latest.ended_us) and self._accepts(latest.key, alert):
+                return alert._replace(key=latest.key, group=None, has_other_cause=True)
         return alert._replace(key=self._cause_key(alert))
 
     def _continues(self, member: _Membership, alert: Alert) -> bool:
@@ -223,7 +245,10 @@ class Grouper:
         is_of_earlier_release = incident.stored is not None and not incident.stored.first_us
         # A workflow's failure that is read again from the history does not have its failed step.
         is_same_run = bool(alert.job and alert.job.spec.is_workflow) and member.fire_us == alert.at
-        has_same_cause = member.key.startswith((f"{group.key}:", f"{group.key}@"))
+        # A web server that is down varies between 502, 503, 504 and no response.
+        is_down = group.outage and alert.job and alert.job.spec.protocol == "http"
+        cause = group.outage if is_down else group.key
+        has_same_cause = member.key.startswith((f"{cause}:", f"{cause}@"))
         is_still_late = alert.kind is AlertKind.NOT_DONE
         return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
 
@@ -231,16 +256,14 @@ class Grouper:
         """Return the key of the incident that a job joins or opens for an alert's cause."""
         group = _group(alert)
         key, outage = f"{group.key}@{alert.namespace}", f"{group.outage}@{alert.namespace}"
-        if (
-            group.is_presumed
-            and len(self._with_symptom[group.key, alert.namespace]) <= SEPARATE_MAX
-        ):
+        is_apart = group.is_presumed or (not group.is_general and self._has_threshold(alert))
+        if is_apart and len(self._with_symptom[group.key, alert.namespace]) <= SEPARATE_MAX:
             key = f"{group.key}:{alert.job_id}"
         elif outage in self._open:
             key = outage
         elif key == outage:  # the failures that have opened the circuit may have an incident
             key = next(self._recent_keys(f"{group.outage}:", alert.namespace), outage)
-        elif not (group.is_general or group.is_presumed or alert.kind is AlertKind.NOT_DONE):
+        elif not (group.is_general or alert.kind is AlertKind.NOT_DONE):
             key = self._routed_key(key, alert)
         further = (f"{key}#{number}" for number in count(2))
         keys = chain(self._parts[key], [key], further)

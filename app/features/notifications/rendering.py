@@ -98,7 +98,8 @@ class MessageRenderer:
         incident, message = self._incident, self._message
         lead, facts = printable(self._cause)[:CAUSE_SHOWN], self._facts
         if self._is_over and not self._is_success:
-            lead, facts = f"The problem was: {lead}", RunFacts()
+            problem = incident.title if incident.kind is AlertKind.ALARM else lead
+            lead, facts = f"The problem was: {problem}", RunFacts()
         answer = (
             acknowledgement_path(self._node.keyring, incident, message.channel)
             if incident.is_open
@@ -192,9 +193,10 @@ class MessageRenderer:
         return sorted(f"{job.namespace}/{job.name}" for job in others)
 
     def _run_rows(self, facts: RunFacts) -> dict[str, str]:
+        job = "" if self._is_over else facts.job or next(iter(self._names.values()), "")
         inputs = ", ".join(f"{name}={value}" for name, value in facts.inputs.items())
         return {
-            "Details of": facts.job if len(self._names) - len(self._blocked_jobs()) > 1 else "",
+            "Details of": job if len(self._names) - len(self._blocked_jobs()) > 1 else "",
             "Step": facts.step if facts.entry is None else f"{facts.step}, entry {facts.entry}",
             "Sent from" if facts.url else "Host": facts.host,
             "User": facts.user,
@@ -247,6 +249,9 @@ class MessageRenderer:
                 ("Trace", trace_url(self._node, run) if has_trace else ""),
                 ("Acknowledge", api + answer if api and answer else ""),
             ]
+        if incident.kind is AlertKind.FINDING:
+            anomaly = re.split("[:@]", incident.key)[1]
+            links.append(("Anomaly", console_page_url(console, "anomalies", finding=anomaly)))
         if self._outstanding.command if self._is_over else self._repairable_jobs():
             links.append(("Repair", console_page_url(console, "notifications", repair=incident.id)))
         return links

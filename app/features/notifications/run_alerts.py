@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -29,6 +30,8 @@ from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
 
+_SERVER: Final = re.compile(r"(?:://(?:[^\s/@]*@)?|\bconnect to )([\w.-]+)")
+"""Matches a server's name in a line of a log, which masking may remove."""
 _TARGET_DOWN_CODES: Final = frozenset({0, 502, 503, 504})
 """Status codes that suggest that the target is down; 0 stands for no response."""
 
@@ -94,12 +97,13 @@ def _failure_group(event: ExecutionEnded) -> AlertGroup:
     if target and run.awaits:
         return outage_group(target)
     if target and uses_shared_server(job.spec.protocol):
-        title, outage = f"Jobs that call {target} fail", outage_group(target).key
+        title, outage = f"{{jobs}} failed at {target}", outage_group(target).key
         if result and result.status_code in _TARGET_DOWN_CODES and not result.is_injected_failure:
             return AlertGroup(f"{outage}:{digest(cause.masked)}", title, outage)
         return AlertGroup(f"failed:{digest(target, cause.masked)}", title)
     if cause.is_explained and not (result and result.outcome is AttemptOutcome.TIMEOUT):
-        return AlertGroup(f"failed:{digest(cause.masked)}", "{jobs} failed with the same cause")
+        key = f"failed:{digest(cause.masked, *_SERVER.findall(cause.line))}"
+        return AlertGroup(key, "{jobs} failed with the same cause")
     # An exit status or a timeout suggests a common cause only if many jobs of one host have it.
     key = f"failed:{digest(target or job.id, cause.masked)}"
     return AlertGroup(key, "{jobs} failed", is_presumed=True)

@@ -68,7 +68,8 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
     open_run = services.view.execution(run_id)
     part = open_run.part if open_run else run_of(services.history, run_id)
     context = _context(services, part.run if part and is_step(run["job_id"]) else run_id)
-    request = run["request"] or {"url": "", "method": ""}
+    # The expressions of a skipped run were never evaluated.
+    request = (run["status"] != "skipped" and run["request"]) or {"url": "", "method": ""}
     inputs = shown_inputs(context.inputs)
     if inputs and not services.view.sealer(run["job_id"]).is_enabled:
         # While older nodes remain, sensitive values are stored without a redacted copy.

@@ -47,7 +47,8 @@ def done_by_hand(
             continue
         upstream = (done.get(other.key, other) for other in candidate.needs)
         if job.spec.has_at_most_once_request or all(
-            other.outcome is Outcome.SUCCEEDED and other.decided_index < start.decided_index
+            other.reason_code is Reason.MARKED_DONE
+            or (other.outcome is Outcome.SUCCEEDED and other.decided_index < start.decided_index)
             for other in upstream
         ):
             done[work.key] = start

@@ -272,8 +272,8 @@ class RepairPlanner:
         for run in self._view.open_executions(job.id):
             if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
                 return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
-        if manual := self._done_by_hand.get(work.key):
-            reason = f"the manual run {manual.run} had its values; if it did this, mark it as done"
+        if manual := self._manual_run(candidate):
+            reason = f"the manual run {manual} had its values; if it did this, mark it as done"
             return LeftOut(work, "needs_force", reason)
         if work.key in self._redundant:
             return LeftOut(work, "needs_force", "another run has the inputs of this manual start")
@@ -288,6 +288,16 @@ class RepairPlanner:
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
         return None
+
+    def _manual_run(self, candidate: Candidate) -> str:
+        """Return a successful manual run that the repair of some work could duplicate, or ""."""
+        work, needs = candidate.work, candidate.needs
+        if start := self._done_by_hand.get(work.key):
+            return start.run
+        if self._request.force or self._starts_afresh(candidate) or not work.stand_in:
+            return ""
+        had_upstream = all(other.with_stand_in().status is Status.SUCCESS for other in needs)
+        return work.stand_in[0] if had_upstream and work.stand_in[1] is Status.SUCCESS else ""
 
     def _repeats_effect(self, job: Job, work: WorkRecord, action: Action) -> bool:
         """Return whether an `at_most_once` request could take effect for a second time."""

@@ -144,6 +144,29 @@ def test_a_threshold_reports_only_the_cause_that_reaches_it():
         assert settle(story) + story.round(DAY) == expected
 
 
+def test_a_job_below_its_threshold_holds_no_page_open():
+    story = NotifierScenario(*"ab", **COMMAND)
+    story.define("rule", "default", after=2)
+    for name, expected in (("a", []), ("b", []), ("a", OPENED)):
+        fail(story, name, NO_DATABASE)
+        assert settle(story) == expected
+    story.run("a")
+    assert settle(story) == RESOLVED
+
+
+def test_a_cause_that_no_job_has_any_more_absorbs_no_outage(story):
+    for name, cause in (("a", "disk full"), ("b", NO_DATABASE)):
+        story.log.now += HOUR
+        fail(story, name, cause)
+        assert settle(story) == OPENED
+
+
+def test_commands_that_fail_at_different_servers_have_different_causes(story):
+    for name in "bc":
+        fail(story, name, f"HTTPError: 500 Server Error for url: https://{name}.example/x")
+        assert settle(story) == OPENED
+
+
 def test_a_snooze_holds_back_reminders_and_ends_with_one(story):
     story.log.ok(SnoozeIncident(id=story.incident.id, duration_us=13 * HOUR))
     assert story.round(12 * HOUR) == []

@@ -171,7 +171,7 @@ def test_a_host_that_responds_to_another_job_is_not_reported_as_down():
     for name in SIX:
         story.run(name, 503)
     settle(story)
-    assert open_titles(story) == ["Jobs that call 127.0.0.1:9 fail"]
+    assert open_titles(story) == ["a and 5 other jobs failed at 127.0.0.1:9"]
 
 
 def test_each_namespace_has_its_own_incident():

@@ -378,7 +378,10 @@ async def test_a_delivery_that_ends_during_a_round_is_not_repeated(cluster, monk
         await cluster.notifier._round(slow_pool)
     cluster.fail(cluster.fire("b"))
     monkeypatch.setattr(notifier, "plan", deliver_and_plan)
-    assert await cluster.notified() == ["ops: a failed", "ops: Jobs that call 127.0.0.1:9 fail"]
+    assert await cluster.notified() == [
+        "ops: a failed",
+        "ops: a and 1 other job failed at 127.0.0.1:9",
+    ]
 
 
 async def test_the_jobs_that_miss_a_deadline_share_one_message(cluster):

@@ -167,7 +167,7 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     assert story.round(GROUP_WAIT_US) == OPENED
     assert len(story.view.incidents()) == 1
     assert (story.incident.title, story.incident.jobs_total) == (
-        "Jobs that call 127.0.0.1:9 fail",
+        "j0 and 199 other jobs failed at 127.0.0.1:9",
         200,
     )
     for name in names[1:]:

@@ -343,3 +343,23 @@ async def test_the_list_of_missed_fire_times_counts_the_repaired_ones(broken):
     await broken.repair("extract", since="2027-03-12", downstream=True)
     missed = (await broken.call("missed?job=load"))["missed"]
     assert [(row["first"][8:10], row["repaired"]) for row in missed] == [("12", 1), ("11", 0)]
+
+
+async def test_marking_upstream_work_does_not_repeat_a_dependent_that_was_run_by_hand(broken):
+    for job in ("extract", "load"):
+        await broken.call(f"jobs/default/{job}/trigger", {"inputs": {"day": "2027-03-11"}})
+    await broken.repair("extract", mark_done=True, note="run by hand")
+    await broken.repair("load")
+    assert broken.done == ["load/12"]
+
+
+async def test_a_job_without_dates_is_repeated_after_run_now_only_by_force(pipeline):
+    await pipeline.add("dump", "0 2 * * *", "'all'")
+    pipeline.failing = {"dump/all"}
+    pipeline.run_until("11 09:00")
+    pipeline.failing.clear()
+    await pipeline.call("jobs/default/dump/trigger", {})
+    pipeline.run_until("12 09:00")
+    for force in (False, True):
+        await pipeline.repair("dump", force=force)
+        assert pipeline.done == ["dump/all"] * force

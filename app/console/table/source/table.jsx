@@ -9,6 +9,7 @@ import { Toolbar } from "./toolbar.jsx"
 
 const features = tableFeatures({ rowSelectionFeature, rowSortingFeature })
 const CLOCK_MS = 5000
+const DIALOG_CLOSED_MS = 800
 const DIRECTIONS = { asc: "ascending", desc: "descending" }
 
 export function Table({ data, send, host }) {
@@ -57,6 +58,15 @@ export function Table({ data, send, host }) {
     },
   })
 
+  // A dialog takes the focus, so it returns to the row whose button opened that dialog.
+  const frame = useRef()
+  const opener = useRef(false)
+  useEffect(() => {
+    if (!opener.current) return
+    opener.current = false
+    setTimeout(() => frame.current?.querySelector("tr[tabindex='0']")?.focus({ preventScroll: true }), DIALOG_CLOSED_MS)
+  }, [data.selection])
+
   const clear = () => setRowSelection({})
   const isSelectable = data.actions.length > 0
   const tabStop = rows.some(({ id }) => id === focused) ? focused : rows[0]?.id
@@ -64,7 +74,13 @@ export function Table({ data, send, host }) {
   return (
     <div class="table" onKeyDown={(event) => (event.key === "Escape" ? clear() : handleKey(event))}>
       <Toolbar {...{ data, selected, send, clear, isBehind, release }} />
-      <div class="frame" onPointerEnter={() => setPointedAt(true)} onPointerLeave={() => setPointedAt(false)}>
+      <div
+        class="frame"
+        ref={frame}
+        onClick={(event) => (opener.current = event.target.matches(".action"))}
+        onPointerEnter={() => setPointedAt(true)}
+        onPointerLeave={() => setPointedAt(false)}
+      >
         {rows.length === 0 ? (
           <p class="empty">{data.empty || `No ${data.noun[1]}.`}</p>
         ) : (
