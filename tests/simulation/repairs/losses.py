@@ -14,7 +14,7 @@ from engine.model.jobs.job import Job
 from engine.state.messages import Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.incidents import IncidentChanged
-from engine.state.messages.jobs import JobDeleted
+from engine.state.messages.jobs import JobCreated, JobDeleted
 from tests.simulation.referee import ensure
 from tests.simulation.repairs.model import Model, Run
 from tests.simulation.repairs.user import OPERATOR
@@ -35,6 +35,7 @@ class Losses:
         self.lost: dict[Run, Instant] = {}
         self._stopped: set[Run] = set()
         self._incidents: dict[Opening, Incident] = {}
+        self._jobs: dict[str, Job] = {}
         self._origins: dict[str, Opening] = {}
         self._announced = defaultdict[str, set[Opening]](set)
 
@@ -51,6 +52,8 @@ class Losses:
                     self._stopped.add(run.root)
                 elif run.kind == "schedule" and run.status != "success":
                     self.lost[run] = entry.at
+            case JobCreated(job=job):
+                self._jobs[job.id] = job
             case JobDeleted(job=job) if entry.actor != OPERATOR:
                 self._check_self_deletion(job)
             case IncidentChanged(incident=incident):
@@ -86,12 +89,14 @@ class Losses:
         return any(incident.is_open or incident.resolved_us >= at for incident in incidents)
 
     def _announcements(self, job: str) -> set[Opening]:
-        """A workflow that joins the incident of its failed step needs no message of its own."""
+        """A job that joins the incident of its step or upstream needs no message of its own."""
         steps = (run for run in self._model.runs.values() if run.parent and run.parent.job == job)
+        names = self._jobs[job].spec.depends_on if job in self._jobs else ()
+        upstream = {key for key, other in self._jobs.items() if f"default/{other.name}" in names}
         return self._announced[job] | {
             opening
-            for step_job in {step.job for step in steps if step.has_failed}
-            for opening in self._announcements(step_job)
+            for source in upstream | {step.job for step in steps if step.has_failed}
+            for opening in self._announcements(source)
             if job in self._incidents[opening].jobs
         }
 
