@@ -186,7 +186,7 @@ async def test_the_last_message_has_one_command_that_repairs_all_jobs(pipeline, 
     pipeline.failing = {"extract/11", "unrelated/12", *(f"{name}/12" for name in names)}
     pipeline.run_until("13 09:00")
     pipeline.failing.clear()
-    record = about(pipeline.door, *names, "extract", first_us=1, resolved_us=2)
+    record = about(pipeline.door, *names, "extract", first_us=1, resolved_us=pipeline.view.now_us)
     text = (await render(pipeline.door, record, RESOLVED)).text
     assert "Still to repair: 2027-03-11, 2027-03-12\n" in text
     words = shlex.split(text.splitlines()[-1])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
+from contextlib import suppress
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
@@ -196,7 +197,9 @@ def test_a_sub_workflow_passes_on_a_credential_without_storing_it(node, tmp_path
     assert steps["sub"]["output"] == {"token": "***"}
     files = [path for path in tmp_path.parent.glob("node*/**/*") if path.is_file()]
     assert files
-    assert not [path for path in files if b"canary-7392" in path.read_bytes()]
+    for path in files:
+        with suppress(FileNotFoundError):  # the running node has renamed a temporary file
+            assert b"canary-7392" not in path.read_bytes(), path
 
 
 @pytest.mark.slow
@@ -210,6 +213,8 @@ def test_a_resumed_step_finds_the_files_of_an_earlier_step(node, tmp_path, name,
     path, run = start(node, f"staging-{extract}", nodes, ["extract -> load"])
     assert final_steps(node, path, run)["load"]["status"] == "failed"
     (tmp_path / "up").touch()
-    resumed = node.request("POST", f"{path}/runs/{run}/restart", {"repeat_changed": True})["id"]
+    resumed = node.request("POST", f"{path}/runs/{run}/restart", json={"repeat_changed": True})[
+        "id"
+    ]
     assert final_steps(node, path, resumed)["extract"]["status"] == extract
     assert (tmp_path / "loaded").read_text() == "orders.csv\n"
