@@ -39,7 +39,7 @@ class Problem:
     state: Cell
     title: str
     link: Link
-    details: str = ""
+    details: Cell = ""
     since: str | None = None
     incident: types.Incident | None = None
 
@@ -95,7 +95,9 @@ def _description(console: Console, row: Problem) -> Cell:
 
 
 def _incident_row(console: Console, incident: types.Incident) -> Problem:
-    title, details = incident["title"], localize_timestamps(incident["cause"], console.zone)
+    title, run = incident["title"], incident["execution_id"]
+    cause = localize_timestamps(incident["cause"], console.zone)
+    details = text(cause, Link("execution", {"id": run}) if run else None)
     if blocked := {*incident.get("blocked", ())} - {*incident.get("recovered", ())}:
         title += f" · {counted(len(blocked), 'job')} blocked"
     link, state = (
@@ -130,7 +132,7 @@ def _unrecorded_failures(
             link = Link("execution", {"id": run}) if run else Link("job", {"id": row["job_id"]})
             cause = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
             since = row.get("failing_since", row["last_at"])
-            yield Problem(name, badge("failed"), title, link, cause, since)
+            yield Problem(name, badge("failed"), title, link, text(cause, link), since)
     if (total := data.get("failing_total", 0)) > len(listed):
         link = Link("jobs", {"jobs_state": "failing"})
         yield Problem("all", badge("failed"), f"Show all {total:,} failing jobs", link)

@@ -100,7 +100,7 @@ class Grouper:
         yield from (alert for alert in alerts if not alert.group)
         if not (grouped := [alert for alert in alerts if alert.group]):
             return
-        self._load({job for alert in grouped for job in (alert.job_id, *_sources(alert))})
+        self._load(grouped)
         news = [alert for alert in grouped if not self._is_outdated(alert)]
         for alert in news:
             self._with_symptom[_group(alert).key, alert.namespace].add(alert.job_id)
@@ -113,15 +113,17 @@ class Grouper:
             self._memberships[job_id][key] = _Membership(alert.at, key, bool(assigned.blocked_by))
             yield assigned
 
-    def _load(self, job_ids: set[JobId]) -> None:
-        """Index the open incidents, and all that these jobs have been part of."""
+    def _load(self, alerts: Sequence[Alert]) -> None:
+        """Index the open incidents, and all that the alerts' jobs have been part of."""
+        job_ids = {job for alert in alerts for job in (alert.job_id, *_sources(alert))}
+        causes = {alert.job_id: _group(alert).key for alert in alerts}
         for incident in self._incidents:
             if incident.is_open:
                 self._open[incident.key] = _OpenIncident(
                     incident.namespace,
                     incident,
                     {*incident.jobs},
-                    self._is_closed(incident, job_ids),
+                    self._is_closed(incident, causes),
                 )
                 first_part = incident.key.partition("#")[0]
                 self._parts[first_part].append(incident.key)
@@ -138,7 +140,7 @@ class Grouper:
                     incident.recovered_us(job_id) or incident.resolved_us,
                 )
 
-    def _is_closed(self, incident: Incident, alerting: set[JobId]) -> bool:
+    def _is_closed(self, incident: Incident, new_causes: dict[JobId, str]) -> bool:
         """Return whether a failure would be a new outage, although an incident is still open."""
 
         def has_cause(job_id: JobId) -> bool:
@@ -150,7 +152,8 @@ class Grouper:
                 and loss.outcome is Outcome.FAILED
                 and loss.fire_us > job.fire_us + RECURRENCE_WINDOW_US
             )
-            return job_id in alerting or not has_failed_since
+            fails_again = job_id in new_causes and incident.key.startswith(new_causes[job_id])
+            return fails_again or not has_failed_since
 
         own = (job_id for job_id in incident.jobs if not incident.is_blocked(job_id))
         is_acknowledged_long_ago = 0 < incident.acknowledged_us < self._now - ACKNOWLEDGED_US

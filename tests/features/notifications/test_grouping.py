@@ -157,6 +157,7 @@ def test_a_job_below_its_threshold_holds_no_page_open():
 def test_a_cause_that_no_job_has_any_more_absorbs_no_outage(story):
     for name, cause in (("a", "disk full"), ("b", NO_DATABASE)):
         story.log.now += HOUR
+        fail(story, "a", "disk full")
         fail(story, name, cause)
         assert settle(story) == OPENED
 

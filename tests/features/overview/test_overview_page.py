@@ -89,7 +89,7 @@ def test_failing_job_needs_attention_until_it_succeeds(
     monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
     rows = inbox(node)
     assert rows.texts("Needs attention")[0][1].endswith("![x](y) is full")
-    assert rows.links("Needs attention") == [("execution", {"id": run})]
+    assert rows.links("Needs attention") == [("execution", {"id": run})] * 2
 
     node.client.executions.cancel(node.client.jobs.trigger(job["id"])["id"])
     assert [row["execution_id"] for row in node.client.overview()["failing"]] == [run]
@@ -167,7 +167,7 @@ def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     assert rows["State"] == ["new", "failed", "approval", "anomaly"]
     assert rows.links("Needs attention") == [
         ("cluster", {}),
-        ("execution", {"id": run}),
+        *[("execution", {"id": run})] * 2,
         ("workflow", {"id": flow["id"], "run": waiting}),
         ("anomalies", {"finding": "fin_1"}),
     ]
