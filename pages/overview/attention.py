@@ -51,14 +51,13 @@ def needs_attention(console: Console, data: types.Overview, alarms: Sequence[str
         state="open,acknowledged", namespace=console.namespace or None, limit=NOTICES_MAX
     )["incidents"]
     rows = [_incident_row(console, incident) for incident in incidents]
+    rows += _unrecorded_failures(data, incidents, notices)
     answered = {
         row["id"] for row in incidents if row["state"] != "open" or row.get("snoozed_until")
     }
     problems = [
         *_unrecorded_alarms(alarms, incidents),
-        *(row for row in rows if row.id not in answered),
-        *_unrecorded_failures(data, incidents, notices),
-        *(row for row in rows if row.id in answered),
+        *sorted(rows, key=lambda row: (row.id not in answered, row.since or ""), reverse=True),
         *_notices(notices, incidents),
     ]
     actions: list[Action[Problem]] = incident_actions(console, attrgetter("incident"))
@@ -128,7 +127,8 @@ def _unrecorded_failures(
         if row["status"] != "late" and row["job_id"] not in listed:
             listed.add(row["job_id"])
             name, run = f"{row['namespace']}/{row['job_name']}", row.get("execution_id")
-            title = f"{name} {'missed a run' if row.get('health') == 'missed' else 'failed'}"
+            problem = "missed a run" if row.get("health") == "missed" else "failed"
+            title = f"{name.removeprefix('default/')} {problem}"
             link = Link("execution", {"id": run}) if run else Link("job", {"id": row["job_id"]})
             cause = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
             since = row.get("failing_since", row["last_at"])

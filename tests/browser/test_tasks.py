@@ -302,8 +302,12 @@ def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node:
         user.tab_to(page.get_by_role("button", name="Save and run now"), "Shift+Tab")
         page.keyboard.press("Enter")
         expect(page.locator(".st-key-run_outcome")).to_contain_text("exit status 1")
+    if get(node, "jobs/default/false")["enabled"]:
+        wait_for(lambda: get(node, "incidents?job_id=false")["total"], what="its incident opens")
     with user.task(clicks=0) as page:
-        user.tab_to(page.get_by_role("row", name="default/false"))
+        row = page.get_by_role("row", name="false failed")
+        user.tab_to(row)
+        user.tab_to(row.get_by_role("link", name="exit status 1"), "ArrowRight")
         page.keyboard.press("Enter")
         expect(page.locator(".st-key-run_outcome")).to_contain_text("exit status 1")
 

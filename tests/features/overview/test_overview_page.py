@@ -122,7 +122,7 @@ def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: Pa
         jobs=(jobs[0]["id"], jobs[1]["id"]),
         jobs_total=2,
         first_us=first_us,
-        opened_us=node.door.clock.now_us(),
+        opened_us=node.door.clock.now_us() + 10_000_000,
         previous_us=first_us - DAY_US,
     )
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(shared,)))
