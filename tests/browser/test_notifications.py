@@ -35,8 +35,9 @@ def test_the_displayed_curl_command_reports_an_external_job(
 
 
 def test_a_failure_sends_an_email_and_can_be_acknowledged(
-    node: Node, console: str, page: Page
+    node: Node, console: str, private_page: Page
 ) -> None:
+    page = private_page  # its size changes
     with mailbox() as box:
         page.goto(f"{console}/notifications")
         idle(page)
