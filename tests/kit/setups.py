@@ -29,6 +29,8 @@ from tests.kit.provider import Signer
 from tests.kit.releases import check_out
 
 RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3")
+CONCURRENT_SETUPS = 12
+"""With more, a node on a busy machine responds too slowly for `chronosctl`."""
 TODAY = "today"
 ADMIN_KEY = "the-key-of-the-released-setups"
 BROKEN_PATIENCE_S = 15.0
@@ -166,10 +168,9 @@ class Setup:
             runs = self.call("GET", f"{path}/executions")["executions"]
             return [run for run in runs if run["completed_at"] and run["trigger"] == "schedule"]
 
-        before = len(ended())
+        before = {run["id"] for run in ended()}
         self.call("PATCH", path, {"enabled": True})
-        self.wait_for(lambda: len(ended()) > before)
-        return ended()[-before - 1]
+        return self.wait_for(lambda: [run for run in ended() if run["id"] not in before])[-1]
 
     def stop_firing(self, job):
         self.call("PATCH", f"jobs/default/{job}", {"schedule": "0 0 29 2 *"})
@@ -356,7 +357,7 @@ def _running(node):
 
 
 def _each(setups, action):
-    """Call `action` for all setups at once. An exception becomes a failed outcome."""
+    """Call `action` for each setup. An exception becomes a failed outcome."""
 
     def attempt(setup):
         try:
@@ -364,7 +365,7 @@ def _each(setups, action):
         except Exception:
             return Outcome(error=traceback.format_exc())
 
-    with ThreadPoolExecutor(len(setups) or 1) as pool:
+    with ThreadPoolExecutor(CONCURRENT_SETUPS) as pool:
         return dict(zip(setups, pool.map(attempt, setups), strict=True))
 
 
