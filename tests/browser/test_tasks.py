@@ -96,7 +96,11 @@ def node(tmp_path_factory) -> Iterator[Node]:
 @pytest.fixture(scope="module")
 def company(node: Node) -> None:
     node.request("POST", "/api/v1/demo?company=true")
-    wait_for(lambda: get(node, "findings?type=slowdown")["total"], what="the slowdown is found")
+
+    def slower_jobs():
+        return [row["job_name"] for row in get(node, "findings?type=slowdown")["findings"]]
+
+    wait_for(lambda: "index-rebuild" in slower_jobs(), 300, what="the slowdown is found")
 
 
 @pytest.fixture
