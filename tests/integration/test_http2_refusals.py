@@ -1,6 +1,7 @@
 """Tests of the resends after an HTTP/2 server has refused a request or closed its connection."""
 
 import contextlib
+import os
 import socket
 import ssl
 import threading
@@ -102,6 +103,25 @@ def test_only_a_refused_request_is_resent_late_or_after_a_new_connection(
     result = run(bench, server.url, "exe_a", retry_policy={"max_attempts": attempts})["exe_a"]
     assert (len(server.versions), result.error == "") == (sends, succeeds), result.error
     assert ('"resent":true' in result.trace) == (sends > 1)
+
+
+@pytest.fixture
+def one_core():
+    """Run new threads on one core, so that the server often acts while the client still sends."""
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(cores)})
+    yield
+    os.sched_setaffinity(0, cores)
+
+
+def test_a_request_is_resent_if_the_close_arrives_while_it_is_sent(one_core, pair, monkeypatch):
+    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", 100 * CROSSING_US_MAX)
+    server, bench = pair
+    for number in range(30):
+        run(bench, server.url, f"exe_before_{number}")
+        server.script, server.versions = ["close"], []
+        (result,) = run(bench, server.url, f"exe_{number}").values()
+        assert (len(server.versions), result.error) == (2, "")
 
 
 def test_a_server_that_demands_http1_gets_each_request_once_in_it(pair):

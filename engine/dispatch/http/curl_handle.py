@@ -93,8 +93,10 @@ class CurlHandle:
         """Return whether the transfer, which has failed, is to be repeated on a new connection."""
         sends = self.transfer.sends
         is_reused = not self.curl.getinfo(pycurl.NUM_CONNECTS)
-        if error_number == pycurl.E_HTTP2 and is_reused and not self._head:
-            sends.on_http2_closed()
+        # A send error means that the close arrived before libcurl had returned from sending.
+        was_closed = error_number in (pycurl.E_HTTP2, pycurl.E_SEND_ERROR)
+        if was_closed and is_reused and not self._head:
+            sends.on_closed()
         return sends.is_blocked and sends.needs_restart
 
     def finish(self, error: CurlError | None) -> None:

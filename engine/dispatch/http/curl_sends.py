@@ -59,8 +59,8 @@ class SendGuard:
         if kind == _LOG_TEXT and (refusal := _REFUSAL.match(text)):
             self._was_refused, self.is_adapted = True, bool(refusal[1])
 
-    def on_http2_closed(self) -> None:
-        """Note that a reused HTTP/2 connection closed cleanly, which libcurl does not resend."""
+    def on_closed(self) -> None:
+        """Note that a reused connection closed in a way after which libcurl does not resend."""
         self.is_blocked = self.needs_restart = may_resend(
             was_resent=self.count > 1,
             was_reused=self.is_pooled,
