@@ -105,9 +105,10 @@ def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunCont
     if (last := state.last_runs.get(job.id)) and last.status is Status.CANCELLED:
         lost.add(last.scheduled_us)
     has_other_inputs = command.deviation is Deviation.INPUTS
-    breaks_chain = bool(command.deviation and job.spec.dependencies) or (
-        has_other_inputs and job.id in state.awaited.users
-    )
+    if has_other_inputs:
+        breaks_chain = job.spec.dependencies is not None or job.id in state.awaited.users
+    else:
+        breaks_chain = command.deviation is Deviation.DATE and not job.spec.accepts_stand_ins
     return structs.replace(
         context,
         stands_in_us=command.latest_us if command.latest_us in lost and not has_other_inputs else 0,

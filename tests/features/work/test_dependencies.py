@@ -23,13 +23,17 @@ async def test_only_a_manual_run_of_the_same_work_releases_a_dependent(
     assert ("load/11" in pipeline.done, await pipeline.health("extract")) == (releases, health)
 
 
-async def test_a_manual_run_for_another_date_makes_up_for_nothing(pipeline):
-    await pipeline.add_chain("run.previous_date")
+@pytest.mark.parametrize(
+    ("options", "health"), [({}, "healthy"), ({"every_fire_time": True}, "missed")]
+)
+async def test_a_manual_run_for_another_date_leaves_the_work_outstanding(pipeline, options, health):
+    await pipeline.add_chain("run.previous_date", **options)
     pipeline.failing = {"extract/10"}
     pipeline.run_until("11 09:00")
     await pipeline.call("jobs/default/load/trigger", {})
     assert "chronosctl repair default/load" in str(pipeline.last_response.headers)
-    assert (pipeline.done, await pipeline.health("load")) == (["load/11"], "missed")
+    assert (pipeline.done, await pipeline.health("load")) == (["load/11"], health)
+    assert "load/11" in await pipeline.outstanding()
 
 
 async def test_an_upstream_without_a_schedule_must_succeed_since_the_previous_fire_time(pipeline):
