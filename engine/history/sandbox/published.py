@@ -41,6 +41,7 @@ from engine.model.parameter import quote_literal
 
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62
+_VIEWS_OF_RUNS: Final = frozenset({RUNS.name, STEP_RUNS.name})
 
 
 class QueryDatabase(NamedTuple):
@@ -118,7 +119,7 @@ class PublishedTables:
                     as_json = f"SELECT to_json(coalesce(list(row), [])) FROM ({rows}) AS row"  # noqa: S608  # trusted SQL
                     ((text,),) = self.trusted.execute(as_json, [text]).fetchall()
                 cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
-            if query.has_unqualified_cause:
+            if query.has_unqualified_cause and query.tables & _VIEWS_OF_RUNS:
                 _prefer_other_cause(cursor, query, request)
             yield database
 
@@ -183,14 +184,14 @@ def _prefer_other_cause(
     views = VIEWS_WITH_STEPS if request.has_steps else VIEWS
 
     def publish(columns: str) -> None:
-        for name in query.tables & {RUNS.name, STEP_RUNS.name}:
+        for name in query.tables & _VIEWS_OF_RUNS:
             rows = f"SELECT {columns} FROM ({views[name].definition})"  # noqa: S608  # trusted SQL
             cursor.execute(f"CREATE OR REPLACE VIEW {name} AS {rows}")
 
     publish("* EXCLUDE (cause)")
     values = bind_parameters(query.parameters, request.parameters)
     try:
-        cursor.execute(f"EXPLAIN\n{query.sql}", values)
+        cursor.execute(f"EXPLAIN\n{query.sql}" if query.has_plan else query.sql, values)
     except duckdb.Error:  # any other error is reported when the query runs
         publish("*")
 

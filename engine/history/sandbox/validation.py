@@ -56,7 +56,7 @@ class ValidatedQuery(NamedTuple):
         lists_tables: whether it may read the catalog, which must then have all tables.
         parameters: the names of its parameters, in lower case.
         has_plan: whether DuckDB can plan it without running any part of it.
-        has_unqualified_cause: whether it refers to a column `cause` without naming a table.
+        has_unqualified_cause: whether it may refer to a column `cause` without naming a table.
     """
 
     sql: str
@@ -108,13 +108,15 @@ def validate_sql(
         raise sql_error(f"the query reads from {min(refused)}(), which is not allowed", hint)
     words = set(re.findall(r"\w+", text))
     is_exact = has_tree and not calls & _TABLE_MACROS
+    names_cause = '"column_names":["cause"]' in tree if has_tree else "cause" in words
+    joins_by_cause = "natural" in words and not words.isdisjoint(("cause", "run_contexts"))
     return ValidatedQuery(
         sql,
         frozenset(_TABLE_IN_TREE.findall(tree) if is_exact else words).intersection(published),
         any(map(_CATALOG.fullmatch, words)),
         frozenset(name.lower() for name in parameters),
         has_plan=kind == "SELECT",
-        has_unqualified_cause='"column_names":["cause"]' in tree,
+        has_unqualified_cause=names_cause or joins_by_cause,
     )
 
 

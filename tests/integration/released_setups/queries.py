@@ -7,7 +7,9 @@ QUERIES = (
     "SELECT cause FROM runs JOIN run_contexts ON id = execution_id WHERE id = $run",
     "SELECT trigger AS cause FROM runs WHERE id = $run GROUP BY cause",
     "SELECT trigger AS cause FROM runs WHERE id = $run AND cause = 'manual'",
+    "SELECT trigger FROM runs NATURAL JOIN (SELECT $run AS id, 'any' AS cause)",
 )
+JOINED = "SELECT cause, runs.job_name FROM runs JOIN run_contexts ON id = execution_id"
 
 
 class UnqualifiedCause(Setup):
@@ -21,3 +23,5 @@ class UnqualifiedCause(Setup):
         for query in QUERIES:
             body = {"sql": query, "parameters": {"run": run["id"]}}
             assert self.call("POST", "sql?consistency=linearizable", body)["rows"] == [["manual"]]
+        for query in (f"EXPLAIN {JOINED}", f"PIVOT ({JOINED}) ON cause USING count(*)"):
+            assert self.call("POST", "sql", {"sql": query})["rows"]
