@@ -139,6 +139,7 @@ class ClusterSettings(Section):
     data_dir: Path = Path("data/var/chronos-1")
     standby: bool = False
     absence_alarm_us: Duration = Field(default=MINUTE_US, alias="absence_alarm", ge=SECOND_US)
+    stopped_worker_alarm: bool = False
     backup_folders: Paths = ()
     raft: RaftSettings = RaftSettings()
 

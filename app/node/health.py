@@ -344,7 +344,12 @@ class RunAlarmCache:
             if absent := absent_workers(view, now_us, config.cluster.absence_alarm_us):
                 from app.node.worker_alarms import lost_worker_alarms  # not at start-up
 
-                found += lost_worker_alarms(view, absent, WORKER_ALARMS_MAX)
+                found += lost_worker_alarms(
+                    view,
+                    absent,
+                    WORKER_ALARMS_MAX,
+                    reports_stopped=config.cluster.stopped_worker_alarm,
+                )
                 lifetime_s += len(view.jobs()) // ALARM_SCAN_JOBS_PER_S
             cached[namespaces] = monotonic_us + lifetime_s * SECOND_US, found
             self._cached = cached

@@ -27,26 +27,30 @@ class _Demand(NamedTuple):
         return self.namespace in worker.scope and worker.all_labels.issuperset(self.labels)
 
 
-def lost_worker_alarms(view: View, absent: Sequence[Worker], limit: int) -> list[Alarm]:
+def lost_worker_alarms(
+    view: View, absent: Sequence[Worker], limit: int, *, reports_stopped: bool
+) -> list[Alarm]:
     """Return up to `limit` alarms for absent workers, and one that counts the rest."""
-    alarms = sorted(_alarms(view, absent), key=lambda alarm: (not alarm.namespace, alarm.key))
+    reported = [worker for worker in absent if worker.is_lost or reports_stopped]
+    found = _alarms(view, reported, set(absent)) if reported else ()
+    alarms = sorted(found, key=lambda alarm: (not alarm.namespace, alarm.key))
     if rest := {alarm.subject for alarm in alarms[limit:]}:
         message = f"more workers are absent: {len(rest)} more; see chronosctl cluster worker list"
         alarms[limit:] = [Alarm(AlarmCode.WORKER_LOST, message)]
     return alarms
 
 
-def _alarms(view: View, absent: Sequence[Worker]) -> Iterator[Alarm]:
-    """Yield the alarms for absent workers.
+def _alarms(view: View, reported: Sequence[Worker], absent: set[Worker]) -> Iterator[Alarm]:
+    """Yield the alarms for those absent workers that are `reported`.
 
     Jobs that no worker can run are named in an alarm of their own namespace, about the last worker
     that could. Any other worker has an alarm only if it vanished and nothing replaces it.
     """
-    demands, gone = _demands(view), set(absent)
+    demands = _demands(view)
     workers = [*view.workers(), *view.stopped_workers()]
-    present = [worker for worker in workers if worker not in gone]
+    present = [worker for worker in workers if worker not in absent]
     unmet = {demand for demand in demands if not any(map(demand.is_met_by, present))}
-    for worker in sorted(absent, key=lambda worker: -worker.heard_us):
+    for worker in sorted(reported, key=lambda worker: -worker.heard_us):
         if not (worker.is_lost or unmet):
             continue
         served = {demand for demand in demands if demand.is_met_by(worker)}

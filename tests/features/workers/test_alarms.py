@@ -29,9 +29,10 @@ def kill(door, name):
     door.store.apply(EndLeases(workers=(name,)))
 
 
-def alarms(door, after_us=2 * MINUTE_US, limit=20):
+def alarms(door, after_us=2 * MINUTE_US, limit=20, reports_stopped=False):
     view = door.store.view
-    return lost_worker_alarms(view, absent_workers(view, view.now_us + after_us, MINUTE_US), limit)
+    absent = absent_workers(view, view.now_us + after_us, MINUTE_US)
+    return lost_worker_alarms(view, absent, limit, reports_stopped=reports_stopped)
 
 
 @pytest.mark.parametrize(
@@ -59,10 +60,22 @@ async def test_an_absent_worker_has_an_alarm_until_it_is_replaced(
         start(door, "spare")
     start(door, "w1")
     end(door, "w1")
-    assert not alarms(door, after_us=0)
-    assert [expected in alarm.message for alarm in alarms(door)] == [True] * bool(expected)
+    assert not alarms(door, after_us=0, reports_stopped=True)
+    raised = alarms(door, reports_stopped=True)
+    assert [expected in alarm.message for alarm in raised] == [True] * bool(expected)
+    assert alarms(door) == (raised if end is kill else [])
     start(door, "replacement")
-    assert not alarms(door)
+    assert not alarms(door, reports_stopped=True)
+
+
+async def test_a_stopped_worker_is_no_substitute_for_one_that_vanishes(door, client):
+    (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
+    start(door, "former")
+    stop(door, "former")
+    start(door, "w1")
+    kill(door, "w1")
+    (alarm,) = alarms(door)
+    assert STRANDED in alarm.message
 
 
 async def test_jobs_and_workflows_are_named_only_in_their_own_namespace(door, client):
