@@ -5,11 +5,14 @@ Programs identify an alarm by its code, namespace and subject. Its message is on
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final, Self
 
 _HELP: Final = "operations/troubleshooting"
+_QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
+"""A number, duration or timestamp, but not the digits in a name such as `node-2`."""
 
 
 class AlarmCode(StrEnum):
@@ -123,6 +126,11 @@ class Alarm:
         """The alarm's identity, which is the same on all nodes. Plain text is its own identity."""
         subject = self.message if self.code == AlarmCode.OTHER else self.subject
         return f"alarm:{self.code}:{self.namespace}:{subject}"
+
+    @property
+    def text_key(self) -> str:
+        """The key of the alarm's incident in releases up to 0.1.2, and for plain text."""
+        return "alarm:" + _QUANTITY.sub("", self.message)[:200]
 
     @property
     def topic(self) -> str:

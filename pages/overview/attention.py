@@ -14,8 +14,8 @@ import streamlit as st
 from app.console.session import Console
 from app.console.table import Action, Cell, Column, Link, badge, button, lines, table, text, when
 from app.console.widgets.format import localize_timestamps
+from engine.core.alarms import Alarm
 from engine.core.english import counted
-from engine.model.runs.log_text import mask
 from pages.jobs.notices import KINDS, NOTICES_MAX, notice_link, read_notices
 from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
 
@@ -44,7 +44,9 @@ class Problem:
     incident: types.Incident | None = None
 
 
-def needs_attention(console: Console, data: types.Overview, alarms: Sequence[str]) -> None:
+def needs_attention(
+    console: Console, data: types.Overview, alarms: Sequence[types.AlarmDetails]
+) -> None:
     """Show the unresolved incidents with their actions, and what else waits for a user."""
     notices = read_notices(console)["notices"]
     incidents = console.client.incidents.list(
@@ -106,14 +108,16 @@ def _incident_row(console: Console, incident: types.Incident) -> Problem:
     return Problem(incident["id"], state, title, link, details, incident["opened_at"], incident)
 
 
-def _unrecorded_alarms(alarms: Sequence[str], incidents: Sequence[types.Incident]) -> list[Problem]:
-    """Return the alarms without an incident, as when the cluster has no channel or no leader."""
-    recorded = {mask(row["title"]) for row in incidents if row["kind"] == "alarm"}
-    return [
-        Problem(title + details, badge("new", "red"), title, Link("cluster", {}), details)
-        for title, _, details in (alarm.partition(": ") for alarm in dict.fromkeys(alarms))
-        if mask(title) not in recorded
-    ]
+def _unrecorded_alarms(
+    alarms: Sequence[types.AlarmDetails], incidents: Sequence[types.Incident]
+) -> Iterator[Problem]:
+    """Yield the alarms without an incident, as when the cluster has no channel or no leader."""
+    recorded = {row.get("alarm_key") for row in incidents}
+    for message, row in {row["message"]: row for row in alarms}.items():
+        alarm = Alarm(row["code"], message, row["subject"], row["namespace"])
+        if recorded.isdisjoint((alarm.key, alarm.text_key)):
+            title, _, details = message.partition(": ")
+            yield Problem(message, badge("new", "red"), title, Link("cluster", {}), details)
 
 
 def _unrecorded_failures(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -12,8 +11,6 @@ from engine.core.ids import Instant
 from engine.model.incident import AlertKind, Incident
 from engine.state.view import View
 
-_QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
-"""A number, duration or timestamp, but not the digits in a name such as `node-2`."""
 _TEXT_KEY_STARTS: Final = {
     AlarmCode.RESOURCES_SUSPENDED: "alarm:resources are suspended because their owners",
     AlarmCode.CHANNEL_FAILING: "alarm:a notification ",
@@ -30,7 +27,7 @@ def alarm_alerts(
     a node may become the leader, and for an incident that is already open under it.
     """
     for alarm in alarms:
-        key = "alarm:" + _QUANTITY.sub("", alarm.message)[:200]
+        key = alarm.text_key
         is_open = any(old.key == key and old.is_open for old in (*view.incidents(), *local))
         if alarm.code != AlarmCode.OTHER and view.rules().keys_alarms_by_code and not is_open:
             key = alarm.key

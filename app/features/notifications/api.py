@@ -230,6 +230,7 @@ def _incident_response(services: Services, incident: Incident) -> IncidentShape:
         **incident_document(incident, [*names.values()]),
         "namespace": incident.namespace,
         "changes": None,
+        "alarm_key": incident.key if incident.kind is AlertKind.ALARM else None,
         "is_repairable": incident.is_repairable,
         "recovered": [name for key, name in names.items() if incident.recovered_us(key)],
         "blocked": [name for key, name in names.items() if incident.is_blocked(key)],

@@ -4390,6 +4390,8 @@ class Incident(TypedDict):
     previous_at: NotRequired[str | None]
     """When the same cause was last seen before. Null if it is new."""
     snoozed_until: NotRequired[str | None]
+    alarm_key: NotRequired[str | None]
+    """The identity of the alarm that the incident is about, or null."""
     is_repairable: NotRequired[bool]
     """Whether it is about lost work, which `GET /api/v1/work?incident=ID` lists."""
     changes: NotRequired[list[PriorChange] | None]

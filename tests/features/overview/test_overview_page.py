@@ -8,7 +8,10 @@ from typing import Any
 import pytest
 
 from app.api.problems import answer
+from app.node.health import alarm_fields
+from engine.core.alarms import Alarm
 from engine.core.clock import DAY_US
+from engine.model.incident import AlertKind
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
@@ -156,7 +159,7 @@ def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
 def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     job = node.create_job("disabled")
     run = node.finished_run(job)
-    node.set_status(alarms=["the backup is failing: no space"])
+    node.set_status(**alarm_fields([Alarm("backup_failing", "the backup is failing: no space")]))
     node.door.store.apply(RecordFindings(findings=(make_finding(job_id=job["id"]),)))
     steps = {"ask": {"type": "approval", "config": {"message": "Publish?"}}}
     flow = node.client.workflows.create({"name": "release", "nodes": steps})
@@ -172,3 +175,12 @@ def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
         ("anomalies", {"finding": "fin_1"}),
     ]
     assert node.client.list_notices(namespace="other") == {"notices": [], "total": {}}
+
+
+def test_an_alarm_and_its_incident_are_one_row(node: PageNode) -> None:
+    node.create_job("backup")
+    full, other = (Alarm("disk_almost_full", f"{name} is full", name) for name in ("n1", "n2"))
+    node.set_status(**alarm_fields([full, other]))
+    recorded = incident(kind=AlertKind.ALARM, key=full.key, title="n1 is almost full")
+    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(recorded,)))
+    assert inbox(node).ids == ["n2 is full", "inc_1"]
