@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 ROWS_MAX: Final = 8
 NAMES_MAX: Final = 3
+_SECONDS: Final = len("2027-03-12T02:00:00")
 GROUPS: Final = {
     "anomaly": ("jobs have anomalies", Link("anomalies", {})),
     "recommendation": ("jobs have recommendations", Link("schedules", {})),
@@ -145,12 +146,20 @@ def _unrecorded_failures(
 def _notices(
     notices: Sequence[types.Notice], incidents: Sequence[types.Incident]
 ) -> Iterator[Problem]:
-    alerted = {job for row in incidents if row["kind"] == "finding" for job in row["jobs"]}
+    # An anomaly gets no row if it has its own incident, or began during its job's failures.
+    covered_since = {
+        row["id"]: row.get("first_at", row["opened_at"]) if row["kind"] == "failed" else ""
+        for row in incidents
+        if row["kind"] in ("failed", "finding")
+    }
+    starts: defaultdict[str, list[str]] = defaultdict(list)
+    for notice in notices:
+        if notice["id"] in covered_since:
+            starts[notice["job_id"]].append(covered_since[notice["id"]][:_SECONDS])
     groups: defaultdict[str, list[types.Notice]] = defaultdict(list)
     for notice in notices:
-        if notice["kind"] == "incident" or (
-            notice["kind"] == "anomaly" and notice["job"] in alerted
-        ):
+        is_covered = any(start <= (notice["since"] or "") for start in starts[notice["job_id"]])
+        if notice["kind"] == "incident" or (notice["kind"] == "anomaly" and is_covered):
             continue
         groups[notice["kind"] if notice["kind"] in GROUPS else notice["id"]].append(notice)
     for key, group in groups.items():
@@ -164,4 +173,4 @@ def _notices(
 
 def _names(jobs: Sequence[str]) -> str:
     named = ", ".join(jobs[:NAMES_MAX])
-    return f"{len(jobs):,} jobs: {named} and more" if len(jobs) > NAMES_MAX else named
+    return f"{named} and {len(jobs) - NAMES_MAX:,} more" if len(jobs) > NAMES_MAX else named

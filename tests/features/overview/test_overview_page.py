@@ -184,3 +184,13 @@ def test_an_alarm_and_its_incident_are_one_row(node: PageNode) -> None:
     recorded = incident(kind=AlertKind.ALARM, key=full.key, title="n1 is almost full")
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(recorded,)))
     assert inbox(node).ids == ["n2 is full", "inc_1"]
+
+
+@pytest.mark.parametrize(("days_before", "states"), [(0, ["new"]), (1, ["new", "anomaly"])])
+def test_an_anomaly_that_began_with_an_incident_has_no_row(node, days_before, states) -> None:
+    job, now_us = node.create_job("backup")["id"], node.door.clock.now_us()
+    failure = incident(jobs=(job,), first_us=now_us)
+    anomaly = make_finding(job_id=job, first_us=now_us - days_before * DAY_US, last_us=now_us)
+    node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(failure,)))
+    node.door.store.apply(RecordFindings(findings=(anomaly,)))
+    assert inbox(node)["State"] == states
