@@ -29,7 +29,8 @@ from tests.kit.provider import Signer
 from tests.kit.releases import check_out
 
 RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3")
-CONCURRENT_SETUPS = 12
+TRIES = 5
+CONCURRENT_RELEASES, CONCURRENT_SETUPS = 3, 8
 """With more, a node on a busy machine responds too slowly for `chronosctl`."""
 TODAY = "today"
 ADMIN_KEY = "the-key-of-the-released-setups"
@@ -109,10 +110,18 @@ class Setup:
                 self.call("POST", plural, document, key)
 
     def request(self, method, path, body=None, key=ADMIN_KEY, **options):
-        """Return the response of a route below `/api/v1`."""
+        """Return the response of a route below `/api/v1`. Retry as a busy node asks for."""
         headers = {"Authorization": f"Bearer {key}"} | options.pop("headers", {})
+        if method != "GET" and not options:  # a sender of events has its own IDs
+            headers.setdefault("Idempotency-Key", os.urandom(16).hex())
         url = f"{self.node.url}/api/v1/{path}"
-        return HTTP.request(method, url, json=body, headers=headers, timeout=PATIENCE_S, **options)
+        options |= {"json": body, "headers": headers, "timeout": PATIENCE_S}
+        for _ in range(TRIES):
+            response = HTTP.request(method, url, **options)
+            if response.status_code != 503:
+                break
+            time.sleep(1)
+        return response
 
     def call(self, method, path, body=None, key=ADMIN_KEY, **options):
         """Return the `data` of a response, which must be successful."""
@@ -265,10 +274,10 @@ def run_everywhere(setups, folder):
         release refused to store has no outcome after the upgrade.
     """
     sources = {release: check_out(release, folder / release) for release in RELEASES}
-    with ExitStack() as stack, ThreadPoolExecutor(len(RELEASES) + 1) as pool:
+    with ExitStack() as stack, ThreadPoolExecutor(CONCURRENT_RELEASES) as pool:
         servers = _SharedServers(folder, stack)
         runs = []
-        for release, source in (sources | {TODAY: ROOT}).items():
+        for release, source in reversed((sources | {TODAY: ROOT}).items()):  # the longest first
             chosen = [setup for setup in setups if release in (*releases_of(setup), TODAY)]
             if chosen:
                 node = _new_node(release, source, folder / f"on-{release}", servers)

@@ -116,7 +116,8 @@ def dependent_target(nodes: Cluster) -> Iterator[str]:
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             self.rfile.read(int(self.headers["Content-Length"]))
-            while not (has_hit(self.path) or closed.wait(0.5)):
+            deadline = time.monotonic() + 60  # a short fault can end before it is injected
+            while not (has_hit(self.path) or closed.wait(0.5)) and time.monotonic() < deadline:
                 pass
             self.send_error(409)
 
