@@ -106,7 +106,7 @@ def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunCont
         lost.add(last.scheduled_us)
     has_other_inputs = command.deviation is Deviation.INPUTS
     if has_other_inputs:
-        breaks_chain = job.spec.dependencies is not None or job.id in state.awaited.users
+        breaks_chain = not job.spec.accepts_stand_ins or job.id in state.awaited.users
     else:
         breaks_chain = command.deviation is Deviation.DATE and not job.spec.accepts_stand_ins
     return structs.replace(

@@ -46,6 +46,30 @@ class RunNowWithAnotherInput(Setup):
         assert self.call("GET", "jobs/default/mirrored")["health"] == "healthy"
 
 
+class NewDependentWithAnotherInput(Setup):
+    """A dependent that a script creates recovers in the same way."""
+
+    since = "0.1.3"
+    documents = """
+        {name: source, schedule: "@manually", enabled: true, webhook: {url: TARGET}}
+    """
+
+    def use(self):
+        self.create("""
+            name: batched
+            schedule: "@every 2s"
+            dependencies: [source]
+            inputs: {size: 100}
+            concurrency: queue
+            webhook: {url: "TARGET/${{ inputs.size }}"}
+        """)
+        self.fire("batched")
+        self.stop_firing("batched")
+        assert self.call("GET", "jobs/default/batched")["health"] == "missed"
+        self.run("batched", inputs={"size": 10})
+        assert self.call("GET", "jobs/default/batched")["health"] == "healthy"
+
+
 class DependencyOnSetUpJob(Setup):
     """One success of a job without a schedule lets a stored dependent run from then on."""
 
