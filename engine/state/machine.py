@@ -90,13 +90,16 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
 
 def _mark_stored_jobs(state: State) -> None:
     """Record which release ran the existing jobs, before the first entry of a later one."""
-    release = EarlierRelease.V0_1_3 if state.rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
-    # An unregistered peer lowers the level, but the audit checks that 0.1.2 introduced remain.
-    if not (state.rules.stores_level_in_state or state.audit_checks):
+    # A peer that never started lowers the log's level, but not the levels of the other nodes.
+    levels = (state.replaced_level, *(node.level for node in state.nodes.values()))
+    earlier = [old for old in levels if old and not rules_at(old).keeps_behavior_of_stored_jobs]
+    rules = rules_at(max(state.level, min(earlier, default=0)))
+    release = EarlierRelease.V0_1_3 if rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
+    if not (rules.stores_level_in_state or state.audit_checks):
         release = EarlierRelease.V0_1_0
     for key, job in state.jobs.items():
         state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)
-    state.has_marked_jobs = True
+    state.has_marked_jobs, state.replaced_level = True, 0
 
 
 def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -> Result:

@@ -135,6 +135,7 @@ class State:
             do not count, even if they exist again, until an edit adds them anew.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
+        replaced_level: the level that a node had before the latest upgrade of any node.
         has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.
@@ -206,6 +207,7 @@ class State:
     alerted_index: int = 0
     active_key: str = ""
     deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
+    replaced_level: int = 0
     has_marked_jobs: bool = False
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)

@@ -9,7 +9,7 @@ from engine.state.entry import Entry, decode, encode
 from engine.state.features import level_needed_by
 from engine.state.messages import Origin
 from engine.state.messages.audit import AuditCheck, ReportAuditCheck
-from engine.state.messages.cluster import Barrier
+from engine.state.messages.cluster import Barrier, RegisterNode
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.time import SetTimeBack
 from engine.state.origin import Region
@@ -110,6 +110,18 @@ def test_an_unregistered_peer_does_not_make_jobs_older_than_they_are():
     for machine.level in (2, 6):
         machine.do(Barrier())
     assert [job.upgraded_from for job in machine.state.jobs.values()] == ["0.1.2"]
+
+
+@pytest.mark.parametrize(("level", "release"), [(3, "0.1.0"), (4, "0.1.2"), (5, "0.1.3")])
+def test_jobs_keep_the_release_of_their_nodes_if_a_peer_never_started(level, release):
+    machine = Machine(2)
+    machine.add()
+    node = {"node": "n1", "raft_address": "", "http_address": "", "version": ""}
+    for registered in (level, 6):
+        machine.do(RegisterNode(**node, level=registered))
+    machine.level = 6
+    machine.do(Barrier())
+    assert [job.upgraded_from for job in machine.state.jobs.values()] == [release]
 
 
 LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
