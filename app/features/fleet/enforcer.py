@@ -7,7 +7,6 @@ import structlog
 from app.features.fleet import baselines
 from app.features.fleet.pushes import (
     LAST_PUSH,
-    PUSHED,
     Delivery,
     Push,
     delivery_of,
@@ -54,13 +53,12 @@ class BaselineEnforcer:
         They are stored in full, so that later edits do not affect them.
         """
         for baseline in self._view.resources(BASELINE):
-            if LAST_PUSH in baseline.own or not baseline.own.get(PUSHED):
+            if LAST_PUSH in baseline.own or not (push := last_push(self._view, baseline)):
                 continue
-            push = last_push(self._view, baseline)
             try:
                 await self._gate.resources.save_internal_data(
                     baseline,
-                    push.stored() if push else {PUSHED: ""},
+                    push.stored(),
                     actor=Caller(f"baseline:{baseline.name}"),
                     request_id=new_request_id(),
                     comment="converted the push of an earlier release",

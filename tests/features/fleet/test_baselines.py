@@ -407,16 +407,18 @@ async def test_a_push_of_the_first_release_stays_in_force(
 
 
 @pytest.mark.slow
-async def test_a_push_of_the_first_release_is_lost_if_its_documents_were_edited(
+async def test_a_push_of_the_first_release_waits_while_its_documents_differ(
     fleet: Fleet, eu: Member
 ) -> None:
     fleet.edit(fleet.semaphore(2))
     await fleet.push_as_first_release("eu")
-    for permits in (3, 2):
-        fleet.edit(fleet.semaphore(permits))
-        await fleet.poll()
-        assert "push again" in fleet.status()["eu"]["why"]
+    fleet.edit(fleet.semaphore(3))
+    await fleet.poll()
+    assert "push again" in fleet.status()["eu"]["why"]
     assert eu.permits(fleet.name) is None
+    fleet.edit(fleet.semaphore(2))
+    await fleet.poll()
+    assert eu.permits(fleet.name) == 2
 
 
 @pytest.mark.slow
