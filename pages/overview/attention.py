@@ -45,9 +45,7 @@ class Problem:
     incident: types.Incident | None = None
 
 
-def needs_attention(
-    console: Console, data: types.Overview, alarms: Sequence[types.AlarmDetails]
-) -> None:
+def needs_attention(console: Console, data: types.Overview, status: types.ClusterStatus) -> None:
     """Show the unresolved incidents with their actions, and what else waits for a user."""
     notices = read_notices(console)["notices"]
     incidents = console.client.incidents.list(
@@ -59,7 +57,7 @@ def needs_attention(
         row["id"] for row in incidents if row["state"] != "open" or row.get("snoozed_until")
     }
     problems = [
-        *_unrecorded_alarms(alarms, incidents),
+        *_unrecorded_alarms(status, incidents),
         *sorted(rows, key=lambda row: (row.id not in answered, row.since or ""), reverse=True),
         *_notices(notices, incidents),
     ]
@@ -110,13 +108,16 @@ def _incident_row(console: Console, incident: types.Incident) -> Problem:
 
 
 def _unrecorded_alarms(
-    alarms: Sequence[types.AlarmDetails], incidents: Sequence[types.Incident]
+    status: types.ClusterStatus, incidents: Sequence[types.Incident]
 ) -> Iterator[Problem]:
     """Yield the alarms without an incident, as when the cluster has no channel or no leader."""
     recorded = {row.get("alarm_key") for row in incidents}
-    for message, row in {row["message"]: row for row in alarms}.items():
-        alarm = Alarm(row["code"], message, row["subject"], row["namespace"])
-        if recorded.isdisjoint((alarm.key, alarm.text_key)):
+    alarms = {
+        row["message"]: Alarm(row["code"], row["message"], row["subject"], row["namespace"])
+        for row in status.get("alarm_details", ())  # nodes of 0.1.2 send only the messages
+    }
+    for message in dict.fromkeys(status["alarms"]):
+        if not (alarm := alarms.get(message)) or recorded.isdisjoint((alarm.key, alarm.text_key)):
             title, _, details = message.partition(": ")
             yield Problem(message, badge("new", "red"), title, Link("cluster", {}), details)
 

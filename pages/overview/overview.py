@@ -59,7 +59,7 @@ def _content(console: Console, period: TimeRange) -> None:
     data = console.client.overview(
         window=period.window, until=period.until, timeline=False, namespace=namespace
     )
-    needs_attention(console, data, console.client.cluster.status().get("alarm_details", []))
+    needs_attention(console, data, console.client.cluster.status())
     _figures(console, data, RunFilter(period))
     board = console.client.timeline(
         since=period.since, until=period.end.isoformat(), lanes=LANES_MAX, namespace=namespace
