@@ -34,12 +34,16 @@ _WARNINGS_MAX: Final = 1_000
 
 
 class Admission(NamedTuple):
-    """The account that a principal maps to. If refused, `refusal` is a `LOGIN_FAILURES` key."""
+    """The account that a principal maps to. If refused, `refusal` is a `LOGIN_FAILURES` key.
+
+    `former_name` is a service client's name in release 0.1.0. If it has roles, it is the `alias`.
+    """
 
     name: str
     groups: tuple[str, ...] = ()
     alias: str = ""
     refusal: str = ""
+    former_name: str = ""
 
 
 class _Index(NamedTuple):
@@ -110,9 +114,10 @@ class Bindings:
     def _resolve(self, principal: Principal) -> Admission:
         groups = self._directory().known_groups(principal.groups)
         if not principal.subject:
-            alias = principal.alias if self._is_usable_alias(principal.alias) else ""
+            former_name = principal.alias if self._is_unclaimed(principal.alias) else ""
+            alias = former_name if self._directory().has_user(former_name) else ""
             refusal = self._refusal_of(principal.name) or (alias and self._refusal_of(alias))
-            return Admission(principal.name, groups, alias, refusal)
+            return Admission(principal.name, groups, alias, refusal, former_name)
         name = self._account_of(principal)
         refusal = self._refusal_of(name)
         if not refusal and self._belongs_to_another(name, principal):
@@ -150,12 +155,12 @@ class Bindings:
             return directory.has_user(name)
         return stored.subject != principal.subject
 
-    def _is_usable_alias(self, alias: str) -> bool:
-        """Return whether an OAuth client's legacy user name has roles and belongs to no person."""
+    def _is_unclaimed(self, alias: str) -> bool:
+        """Return whether an OAuth client's legacy user name belongs to no person."""
         directory, stored = self._directory(), self._view.identity(alias)
         user = directory.users.get(alias)
         is_bound = (user and user.sso_subject) or (stored and stored.subject)
-        return directory.has_user(alias) and not is_bound and self._refusal_of(alias) != "taken"
+        return not is_bound and self._refusal_of(alias) != "taken"
 
     def _current_index(self) -> _Index:
         changes = self._view.resource_changes

@@ -181,7 +181,7 @@ class Callers:
             raise Untrusted(f"the token's account is refused: {LOGIN_FAILURES[account.refusal]}")
         directory = self.directory
         access = directory.access(account.name, account.groups, is_local=False, alias=account.alias)
-        return Caller(account.name, access, address, directory.granters)
+        return Caller(account.name, access, address, directory.granters, account.former_name)
 
     def refusal_of(self, name: str) -> str:
         """Return the `LOGIN_FAILURES` code if a single sign-on user name is refused, else "".

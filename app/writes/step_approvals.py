@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from app.writes.refused import Refused
-from engine.model.jobs.job import Job
+from engine.guard.caller import Caller
+from engine.model.jobs.job import EarlierRelease, Job
 from engine.model.references import approver_keys
 from engine.model.resource import key_of
 from engine.model.targets.workflow import Approval
 from engine.model.workflows.workflow import Graph, graph_of, jobs_within
 from engine.state.view import View
+
+OKTA_ID_PREFIX: Final = "0oa"
+"""The start of the client IDs that Okta generates."""
 
 
 def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
@@ -29,13 +34,25 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     names = [name for name in approvers if set(approver_keys(name)).isdisjoint(deleted)]
     teams = filter(None, (view.resource(key_of("team", "", name)) for name in names))
     people = {member for team in teams for member in team.body.get("members", ())}
-    identity = view.identity(actor)  # release 0.1.0 knew a service client by its alias
-    own_names = {actor, identity.alias} if identity and identity.alias else {actor}
-    if approvers and own_names.isdisjoint(people.union(names)):
+    if approvers and people.union(names).isdisjoint(_names_of(view, workflow, actor)):
         message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
         if deleted:
             message += "; an approver was deleted, and counts again only if it is removed and added"
         raise Refused("FORBIDDEN", message)
+
+
+def _names_of(view: View, workflow: Job, actor: str) -> Iterator[str]:
+    """Yield the caller's name, and for a service client also its name in release 0.1.0."""
+    yield actor
+    if (identity := view.identity(actor)) and identity.alias:
+        yield identity.alias
+    former = actor.former_name if isinstance(actor, Caller) else ""
+    if not former or view.resource(key_of("team", "", former)):
+        return
+    # A freely chosen client ID may be the name of a person who has not logged in yet.
+    is_chosen = actor.partition(":")[2] == former and not former.startswith(OKTA_ID_PREFIX)
+    if not is_chosen or workflow.upgraded_from is EarlierRelease.V0_1_0:
+        yield former
 
 
 def check_mark(view: View, workflow: Job, node: str, actor: str) -> None:

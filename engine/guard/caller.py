@@ -21,12 +21,13 @@ class Caller(str):
 
     `address` is the address that the call came from, or empty if unknown. `granters` returns some
     users who can grant more permissions. A plain string in place of a `Caller` stands for the node
-    itself, which may do everything.
+    itself, which may do everything. `former_name` is what release 0.1.0 called a service client.
     """
 
-    __slots__ = ("access", "address", "granters")
+    __slots__ = ("access", "address", "former_name", "granters")
     access: Access
     address: str
+    former_name: str
     granters: Callable[[], Sequence[str]]
 
     def __new__(
@@ -35,10 +36,12 @@ class Caller(str):
         access: Access = FULL_ACCESS,
         address: str = "",
         granters: Callable[[], Sequence[str]] = tuple,
+        former_name: str = "",
     ) -> Caller:
         """Create a caller with this name and access."""
         caller = super().__new__(cls, name)
         caller.access, caller.address, caller.granters = access, address, granters
+        caller.former_name = former_name
         return caller
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import AsyncIterator, Iterator
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,8 @@ from structlog.testing import capture_logs
 from app.auth import bindings
 from app.auth.oidc_tokens import client_or_user
 from app.config.load import Config, OidcSettings, load_config
+from app.writes.refused import Refused
+from app.writes.step_approvals import check_approver
 from engine.core.clock import SystemClock
 from engine.guard.need import Need
 from engine.state.messages.cluster import RegisterNode
@@ -125,6 +128,29 @@ async def test_a_client_keeps_the_roles_and_the_lock_of_its_former_name(api: Api
     await api.admin("POST", "users", name="ann", roles=["operator"])
     await api.account(ANN)
     assert await api.account({"sub": "ann", "cid": "ann"}) == ("client:ann", False)
+
+
+@pytest.mark.parametrize(
+    ("approver", "claims", "may_approve"),
+    [
+        ("service-account-deploy", SERVICE_TOKENS["keycloak"], True),
+        ("e1", SERVICE_TOKENS["entra"], True),
+        ("0oa1b2c3", {"sub": "0oa1b2c3", "cid": "0oa1b2c3"}, True),
+        ("bob", {"sub": "bob", "cid": "bob"}, False),
+        ("ann", SERVICE_TOKENS["entra"] | {"preferred_username": "ann"}, False),
+    ],
+)
+async def test_a_client_approves_under_its_former_name_but_not_as_a_person(
+    api, approver, claims, may_approve
+):
+    await api.account(ANN)
+    step = {"type": "approval", "config": {"approvers": [approver]}}
+    await api.admin("POST", "workflows", name="ship", nodes={"sign": step})
+    caller = await api.door.services.callers.by_token(api.signer.token(**claims))
+    with nullcontext() if may_approve else pytest.raises(Refused, match="must be approved"):
+        check_approver(
+            api.door.services.view, api.door.services.view.job("default/ship"), "sign", caller
+        )
 
 
 async def test_a_name_stays_with_the_subject_that_used_it_first(api: Api) -> None:
