@@ -25,6 +25,7 @@ ACCENT: Final = "#6366F1"
 FORECAST_FILL: Final = "rgba(99, 102, 241, 0.2)"
 TONES: Final = {"calm": ACCENT, "bad": STATUS_COLOR["failed"], "good": STATUS_COLOR["success"]}
 """Series colors, keyed by the tone that a report assigns to each series."""
+ANNOTATION_COLOR: Final = {"anomaly": "#C77E05", "incident": STATUS_COLOR["failed"], "edit": GREY}
 PALETTE: Final = (
     *(ACCENT, "#0E9AA7", "#C77E05", "#D6409F", "#1FA971"),
     *("#3B82F6", "#E5484D", "#8B5CF6", "#A1743B", GREY),
@@ -37,3 +38,9 @@ def series_colors(names: Iterable[str]) -> dict[str, str]:
         name: STATUS_COLOR.get(name, PALETTE[index % len(PALETTE)])
         for index, name in enumerate(dict.fromkeys(names))
     }
+
+
+def translucent(color: str, opacity: float) -> str:
+    """Return a color that is given as `#RRGGBB` with an opacity."""
+    red, green, blue = bytes.fromhex(color[1:])
+    return f"rgba({red}, {green}, {blue}, {opacity})"

@@ -7,11 +7,11 @@ lightweight charts instead.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from analytics.charts.clock import ChartClock, chart_clock_for, moment
-from analytics.charts.colors import ACCENT, BAND, FORECAST_FILL, GREY, STATUS_COLOR, TONES
+from analytics.charts.colors import ACCENT, BAND, FORECAST_FILL, GREY, STATUS_COLOR
 from analytics.charts.parts import (
     Figure,
     Json,
@@ -19,7 +19,6 @@ from analytics.charts.parts import (
     category_figure,
     count_axis,
     curve,
-    day_axis,
     escape_for_plotly,
     layout,
     rule,
@@ -28,93 +27,18 @@ from analytics.charts.parts import (
 )
 from analytics.charts.units import (
     axis_unit,
-    format_metric,
     format_number,
     metric_title,
     milliseconds,
     unit_of,
 )
 
-SPIKE_SHARE: Final = 0.3
-"""Failure rate above which a job is considered to have a failure spike."""
 BEST_SHOWN: Final = 3
 """Number of hours that are highlighted as the best."""
 _COMPARISON_COLORS: Final = {
     "current": STATUS_COLOR["unknown"],
     "suggested": STATUS_COLOR["success"],
 }
-_AXES: Final = {
-    "exact": {},
-    "share": {"tickformat": ".0%", "hoverformat": ".2%"},
-    "count": {"hoverformat": ",d"},
-    "number": {"hoverformat": ",.2f"},
-}
-
-
-def durations(runs: Sequence[Json], zone: str) -> Figure:
-    """Build a scatter chart of a job's run durations, colored by status."""
-    clock = chart_clock_for((run["scheduled_time"] for run in runs), zone)
-    size, unit = unit_of(max((run["duration_ms"] for run in runs), default=0.0))
-    traces = []
-    for status in sorted({run["status"] for run in runs}):
-        matching = [run for run in runs if run["status"] == status]
-        traces.append(
-            run_markers(
-                status,
-                [clock.position(run["scheduled_time"]) for run in matching],
-                [run["duration_ms"] / size for run in matching],
-                color=STATUS_COLOR[status],
-                ids=[run["execution_id"] for run in matching],
-                words=[
-                    f"{clock.label(run['scheduled_time'])}<br>{milliseconds(run['duration_ms'])}"
-                    for run in matching
-                ],
-            )
-        )
-    return time_figure(traces, clock, unit, height=280)
-
-
-def metric_values(metric: Json, zone: str) -> Figure:
-    """Build a small chart of the latest values of one of a job's metrics."""
-    runs = metric["latest"][::-1]
-    clock = chart_clock_for((run["scheduled_time"] for run in runs), zone)
-    size, unit = axis_unit(max(abs(run["value"]) for run in runs), metric["unit"])
-    markers = run_markers(
-        escape_for_plotly(metric["name"]),
-        [clock.position(run["scheduled_time"]) for run in runs],
-        [run["value"] / size for run in runs],
-        color=ACCENT,
-        ids=[run["execution_id"] for run in runs],
-        words=[
-            f"{clock.label(run['scheduled_time'])}<br>{format_metric(run['value'], metric['unit'])}"
-            for run in runs
-        ],
-        size=5,
-    )
-    figure = time_figure(
-        [markers | {"showlegend": False, "cliponaxis": False}], clock, unit, height=170
-    )
-    figure["layout"]["yaxis"]["rangemode"] = "tozero"
-    return figure
-
-
-def failure_rates(points: Sequence[Json], zone: str) -> Figure:
-    """Build a chart of a job's rolling failure rate, with a line at the spike threshold."""
-    clock = chart_clock_for((point["scheduled_time"] for point in points), zone)
-    line = {
-        "type": "scatter",
-        "mode": "lines",
-        "line": {"shape": "hv", "color": STATUS_COLOR["failed"], "width": 1.5},
-        "x": [clock.position(point["scheduled_time"]) for point in points],
-        "y": [point["failure_rate"] for point in points],
-        "text": [clock.label(point["scheduled_time"]) for point in points],
-        "hovertemplate": "%{text}<br>%{y:.0%}<extra></extra>",
-        "showlegend": False,
-    }
-    figure = time_figure([line], clock, "", height=190)
-    figure["layout"]["yaxis"] |= {"range": [0, 1], "tickformat": ".0%"}
-    figure["layout"]["shapes"] = [rule(y=SPIKE_SHARE, color=GREY)]
-    return figure
 
 
 def runs_with_expected_range(data: Json, zone: str) -> Figure:
@@ -384,53 +308,6 @@ def herd(plan: Json) -> Figure:
     ]
     frame["yaxis"] |= count_axis(max(plan["before"]["starts"], plan["after"]["starts"]))
     return {"data": bars, "layout": frame}
-
-
-def report_chart(chart: Json) -> Figure:
-    """Build a report's chart as stacked bars, stacked areas, lines or points."""
-    series, unit, size = chart["series"], chart["unit"], 1
-    most = max((value or 0 for values in series.values() for value in values), default=0)
-    if unit == "ms":
-        size, unit = unit_of(most)
-    labels = [escape_for_plotly(label) for label in chart["labels"]]
-    line = {"type": "scatter", "mode": "lines+markers", "cliponaxis": False}
-    styles: dict[str, Json] = {
-        "bars": {"type": "bar"},
-        "line": line | {"connectgaps": "colors" in chart},
-        "area": line | {"stackgroup": "total"},
-        "points": line | {"mode": "markers"},
-    }
-    style = styles[chart["shape"]]
-    colors = chart.get("colors") or [TONES[tone] for tone in chart["tones"]]
-    traces = [
-        {
-            **style,
-            "name": escape_for_plotly(name),
-            "x": labels,
-            "y": [None if value is None else value / size for value in values],
-            "marker": {"color": color},
-        }
-        for (name, values), color in zip(series.items(), colors, strict=True)
-    ]
-    figure = category_figure(traces, height=260)
-    figure["layout"] |= {"barmode": "stack", "showlegend": len(traces) > 1}
-    figure["layout"]["yaxis"] |= _AXES.get(unit, {"title": {"text": unit}, "hoverformat": ".3~g"})
-    if unit == "count":
-        figure["layout"]["yaxis"] |= count_axis(most)
-    if days := parse_day_labels(labels):
-        figure["layout"]["xaxis"] |= day_axis(min(days), max(days))
-    elif axis := chart.get("axis"):
-        figure["layout"]["xaxis"]["type"] = "date" if axis == "time" else "linear"
-    return figure
-
-
-def parse_day_labels(labels: Sequence[str]) -> list[date]:
-    """Parse chart labels as ISO dates, or return an empty list if any label is not a date."""
-    try:
-        days = [date.fromisoformat(label) for label in labels]
-    except ValueError:
-        return []
-    return days if [day.isoformat() for day in days] == list(labels) else []
 
 
 def _span_ms(since: str, until: str) -> float:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, time, timedelta
+from math import floor, log10
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -48,6 +49,12 @@ def axis_unit(largest: float, unit: str) -> tuple[float, str]:
     if unit == "ms":
         return unit_of(largest)
     return 1, "" if unit == "number" else unit
+
+
+def round_step(least: float) -> float:
+    """Return the smallest of 1, 2 and 5 times a power of ten that reaches a positive number."""
+    power = 10.0 ** floor(log10(least))
+    return next(factor * power for factor in (1, 2, 5, 10) if factor * power >= least)
 
 
 def format_number(value: float) -> str:
@@ -146,6 +153,8 @@ def format_cell(value: str | float | None, unit: str) -> str:
         return str(value) if isinstance(value, int) else rounded
     if unit == "money":
         return f"${value:,.2f}" if abs(value) >= 0.01 or not value else f"${value:.4f}"
+    if unit == "bytes":
+        return format_metric(value, unit)
     if unit == "share":
         return f"{value * 100:.2f} %"
     if unit == "count":

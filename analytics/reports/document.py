@@ -10,12 +10,12 @@ import msgspec
 from msgspec.structs import replace
 
 Cell: TypeAlias = str | int | float | None
-Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "exact"]
+Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "exact", "bytes"]
 """Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else.
 
 `money` is in US dollars. An `exact` value is a number that is shown as the query returned it.
 """
-Shape: TypeAlias = Literal["bars", "line", "area", "points"]
+Shape: TypeAlias = Literal["bars", "line", "area", "points", "grouped_bars", "heatmap"]
 Axis: TypeAlias = Literal["category", "number", "time"]
 
 
@@ -41,11 +41,50 @@ class Table(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     omitted: int = 0
 
 
-class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A chart in a report: series of values over labels. Bars and areas are stacked.
+class Band(msgspec.Struct, frozen=True):
+    """A shaded range of a chart, with a lower and an upper value for each label."""
 
+    name: str
+    color: str
+    low: tuple[float | None, ...]
+    high: tuple[float | None, ...]
+
+
+class Dots(msgspec.Struct, frozen=True):
+    """Single runs in a chart. `x` is written like a label. Each dot covers `counts` runs."""
+
+    name: str
+    color: str
+    x: tuple[str, ...]
+    y: tuple[float, ...]
+    counts: tuple[int, ...]
+
+
+class Annotation(msgspec.Struct, frozen=True):
+    """An event on a time axis. `low` and `high` are the range that an anomaly has left."""
+
+    kind: Literal["anomaly", "incident", "edit"]
+    id: str
+    text: str
+    start: str
+    end: str
+    low: float | None = None
+    high: float | None = None
+
+
+class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The points of a chart, which every renderer draws: series of values over labels.
+
+    `bars` and areas are stacked. In a heatmap, each series is a row, and each label a column.
     Each series has either a tone or a color. On a `number` or `time` axis, the labels are numbers
     or ISO 8601 times in ascending order, and are drawn to scale.
+
+    Attributes:
+        faint: the series that are drawn dashed or pale, such as those of the previous period.
+        step_s: if set, each time is the start of an interval of this length.
+        edges: if the labels name the bins of a histogram, the limits of those bins.
+        x_range: the ends of the x axis, written like labels.
+        note: a sentence that is shown with the chart.
     """
 
     title: str
@@ -56,6 +95,16 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     tones: tuple[Literal["calm", "bad", "good"], ...]
     colors: tuple[str, ...] = ()
     axis: Axis = "category"
+    faint: tuple[str, ...] = ()
+    bands: tuple[Band, ...] = ()
+    dots: tuple[Dots, ...] = ()
+    annotations: tuple[Annotation, ...] = ()
+    step_s: int = 0
+    edges: tuple[float, ...] = ()
+    x_range: tuple[str, ...] = ()
+    x_title: str = ""
+    x_unit: Unit = "exact"
+    note: str = ""
 
     def series_colors(self) -> tuple[str, ...]:
         """Return the color of each series, as `#RRGGBB`."""

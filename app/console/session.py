@@ -33,6 +33,7 @@ TOKEN = "_token"  # a session state key
 WHO = "_who"
 """Session state key for the current user's name and the scope of each permission."""
 _ZONE_KEY = "zone"
+SIDEBAR_PARAMS = (NAMESPACE_KEY, _ZONE_KEY)
 _FLASH = "_flash"
 _INTENT = "_intent_"
 _SHOWN = "_shown"
@@ -138,7 +139,7 @@ class Console:
 
     def go(self, page: str, **params: str) -> None:
         """Switch to another page, with its parameters in the URL."""
-        for name in (NAMESPACE_KEY, _ZONE_KEY):  # Streamlit keeps these, and refuses to set them
+        for name in SIDEBAR_PARAMS:  # Streamlit keeps these, and refuses to set them
             params.pop(name, None)
         st.switch_page(self._pages[page], query_params=params)
 

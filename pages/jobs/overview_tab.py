@@ -86,7 +86,10 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
             page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
             _last_error(console, job, page)
             _recent_runs(console, job, page["executions"])
-            metric_charts(console, job, RUNS_SHOWN)
+            if starts := [run["started_at"] for run in page["executions"] if run["started_at"]]:
+                first = datetime.fromisoformat(min(starts))
+                recent = TimeRange(first, _now(), is_live=True, zone=console.zone_of(job))
+                metric_charts(console, job, recent)
             _figures(console, job)
 
 

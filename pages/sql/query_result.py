@@ -11,7 +11,7 @@ import msgspec
 import pandas as pd
 import streamlit as st
 
-from analytics.charts import figures
+from analytics.charts.plot import plot
 from analytics.charts.query_chart import query_charts
 from analytics.charts.query_options import (
     GROUPS_MAX,
@@ -114,7 +114,7 @@ def _chart(
     for index, panel in enumerate(map(msgspec.to_builtins, panels)):
         st.caption(plain(panel["title"]))
         alt = descriptions.report_chart(panel)
-        explore(figures.report_chart(panel), key=f"sql_panel_{index}", alt=alt)
+        explore(plot(panels[index]), key=f"sql_panel_{index}", alt=alt)
     if types[chart.x].startswith("TIMESTAMP"):
         st.caption("Times are shown as the query returns them. Times in the history are in UTC.")
     return chart

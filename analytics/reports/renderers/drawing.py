@@ -14,8 +14,8 @@ import msgspec
 from isal import isal_zlib
 
 from analytics.charts.colors import ACCENT, GREY
-from analytics.charts.figures import report_chart
 from analytics.charts.parts import CONFIG
+from analytics.charts.plot import plot
 from analytics.csp import digest
 from analytics.reports.document import Chart
 from engine.core.extras import explain
@@ -42,7 +42,7 @@ class ChartAssets(NamedTuple):
 
 def chart_html(chart: Chart) -> str:
     """Return the HTML for one chart: its title and a container with the figure's data."""
-    figure = report_chart(msgspec.to_builtins(chart))
+    figure = plot(chart)
     figure["layout"]["modebar"] = _BUTTONS
     figure["config"] = CONFIG | _STANDALONE_CONFIG
     # Escape "<" so that no text in the data can close the script element.

@@ -6,8 +6,7 @@ where they occur, as a person describing the chart would.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from operator import itemgetter
 from typing import Any
 
@@ -26,29 +25,6 @@ def board(board: Mapping[str, Any], span: str) -> str:
     extent = f"{counted(len(lanes), 'lane')}, {span}"
     return (
         f"{counted(runs, 'run')}, {failed:,} failed, in {extent}; the table below has the same data"
-    )
-
-
-def durations(series: Sequence[Mapping[str, Any]], zone: str) -> str:
-    """Describe the chart of a job's run durations."""
-    took = [run["duration_ms"] for run in series]
-    between = f"{milliseconds(min(took))} to {milliseconds(max(took))}"
-    runs = f"{counted(len(series), 'run')}, {_by_status(series)}"
-    last = max(series, key=_fire_time)
-    latest = (
-        f"the latest {milliseconds(last['duration_ms'])} "
-        f"at {format_in_zone(_fire_time(last), zone)}"
-    )
-    return f"Durations of {runs}: from {between}, {latest}"
-
-
-def failure_rates(points: Sequence[Mapping[str, Any]], zone: str) -> str:
-    """Describe the chart of a job's failure rate over a rolling window of twenty runs."""
-    last, worst = points[-1], max(points, key=itemgetter("failure_rate"))
-    return (
-        "Failure rate over a rolling window of twenty runs: latest "
-        f"{percent(last['failure_rate'])}, highest {percent(worst['failure_rate'])} at "
-        f"{format_in_zone(_fire_time(worst), zone)}"
     )
 
 
@@ -148,6 +124,8 @@ def report_chart(chart: Mapping[str, Any]) -> str:
 
 
 def _value(value: float, unit: str) -> str:
+    if unit in ("ms", "bytes"):
+        return format_metric(value, unit)
     if unit == "share":
         return percent(value)
     return f"{value:,.2f}" if value % 1 else f"{value:,.0f}"
@@ -201,9 +179,3 @@ def _fire_time(run: Mapping[str, Any]) -> str:
 
 def _at(point: Mapping[str, Any], zone: str) -> str:
     return format_in_zone(point["at"], zone)
-
-
-def _by_status(rows: Iterable[Mapping[str, Any]]) -> str:
-    """Summarize the number of rows in each status, most frequent first."""
-    counts = Counter(row["status"] for row in rows)
-    return ", ".join(f"{count:,} {status}" for status, count in counts.most_common())

@@ -6,10 +6,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
+import msgspec
 import streamlit as st
 
-from analytics.charts import figures
 from analytics.charts.parts import CONFIG, Figure, Json
+from analytics.charts.plot import parse_day_labels, plot
+from analytics.reports.document import Chart
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.run_filter import RunFilter
@@ -35,8 +37,8 @@ def clicked_point(figure: Figure, *, key: str, alt: str) -> dict[str, Any]:
 
 def explore_days(console: Console, chart: Json, runs: RunFilter, *, key: str) -> None:
     """Show a report's chart. If its labels are days, a click opens the runs of that day."""
-    figure, alt = figures.report_chart(chart), descriptions.report_chart(chart)
-    if not figures.parse_day_labels(chart["labels"]):
+    figure, alt = plot(msgspec.convert(chart, Chart)), descriptions.report_chart(chart)
+    if not parse_day_labels(chart["labels"]):
         explore(figure, key=key, alt=alt)
     elif point := clicked_point(figure, key=key, alt=alt):
         is_failures = [*chart["series"]][point["curve_number"]].lower() == "failed"

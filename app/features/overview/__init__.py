@@ -16,5 +16,5 @@ FEATURE = Feature(
         Command("run timeline", "cli:timeline", aliases=("timeline",)),
         Command("run heatmap", "cli:calendar", aliases=("heatmap", "calendar")),
     ),
-    pages=("calendar", "live", "overview", "timeline"),
+    pages=("live", "overview", "timeline"),
 )

@@ -1504,6 +1504,41 @@ class AsyncExperiments(
         return result
 
 
+class AsyncExplore(AsyncAsking):
+    """The methods of `client.explore`."""
+
+    async def draw_chart(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.RunChart:
+        """Aggregate the runs of a view to the points of its chart."""
+        result: types.RunChart = await self._asks(
+            "POST", "/api/v1/explore/chart", document=document, key=idempotency_key
+        )
+        return result
+
+    async def find_metrics(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.ReportedMetrics:
+        """List up to 1,000 metrics that a view's jobs have reported since the start of its
+        period.
+        """
+        result: types.ReportedMetrics = await self._asks(
+            "POST", "/api/v1/explore/metrics", document=document, key=idempotency_key
+        )
+        return result
+
+    async def compare_selection(
+        self, document: types.SelectionRequest, *, idempotency_key: str | None = None
+    ) -> types.SelectedRuns:
+        """List the runs in a part of a chart, and rank how they differ from the chart's other
+        runs.
+        """
+        result: types.SelectedRuns = await self._asks(
+            "POST", "/api/v1/explore/selection", document=document, key=idempotency_key
+        )
+        return result
+
+
 class AsyncFindings(AsyncAsking):
     """The methods of `client.findings`."""
 
@@ -4074,6 +4109,7 @@ class AsyncCalls(AsyncAsking):
         self.exceptions = AsyncExceptions(asks, "exceptions")
         self.executions = AsyncExecutions(asks)
         self.experiments = AsyncExperiments(asks, "experiments")
+        self.explore = AsyncExplore(asks)
         self.findings = AsyncFindings(asks)
         self.fleet = AsyncFleet(asks)
         self.forecasts = AsyncForecasts(asks)

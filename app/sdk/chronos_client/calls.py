@@ -1476,6 +1476,41 @@ class Experiments(
         return result
 
 
+class Explore(Asking):
+    """The methods of `client.explore`."""
+
+    def draw_chart(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.RunChart:
+        """Aggregate the runs of a view to the points of its chart."""
+        result: types.RunChart = self._asks(
+            "POST", "/api/v1/explore/chart", document=document, key=idempotency_key
+        )
+        return result
+
+    def find_metrics(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.ReportedMetrics:
+        """List up to 1,000 metrics that a view's jobs have reported since the start of its
+        period.
+        """
+        result: types.ReportedMetrics = self._asks(
+            "POST", "/api/v1/explore/metrics", document=document, key=idempotency_key
+        )
+        return result
+
+    def compare_selection(
+        self, document: types.SelectionRequest, *, idempotency_key: str | None = None
+    ) -> types.SelectedRuns:
+        """List the runs in a part of a chart, and rank how they differ from the chart's other
+        runs.
+        """
+        result: types.SelectedRuns = self._asks(
+            "POST", "/api/v1/explore/selection", document=document, key=idempotency_key
+        )
+        return result
+
+
 class Findings(Asking):
     """The methods of `client.findings`."""
 
@@ -4024,6 +4059,7 @@ class Calls(Asking):
         self.exceptions = Exceptions(asks, "exceptions")
         self.executions = Executions(asks)
         self.experiments = Experiments(asks, "experiments")
+        self.explore = Explore(asks)
         self.findings = Findings(asks)
         self.fleet = Fleet(asks)
         self.forecasts = Forecasts(asks)

@@ -1719,6 +1719,18 @@ class ChargebackReport(TypedDict):
     """A warning if runs that the result should cover are only in cold storage."""
 
 
+class ChartRequest(TypedDict):
+    """A view of the runs that ended from `since` up to `until`, both in RFC 3339.
+
+    The period defaults to all time. `zone` is the time zone of the chart's days and hours.
+    """
+
+    view: NotRequired[RunView]
+    since: NotRequired[str | None]
+    until: NotRequired[str | None]
+    zone: NotRequired[str]
+
+
 class Chat(TypedDict):
     """A Slack or Teams integration from which users run commands with their own permissions."""
 
@@ -3432,7 +3444,7 @@ class ExecutionsCompared(TypedDict):
 
     left: dict[str, Any]
     right: dict[str, Any]
-    differences: NotRequired[list[RunDifference]]
+    differences: NotRequired[list[app__features__replay__schemas__RunDifference]]
     """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
@@ -8125,6 +8137,12 @@ class ReportToWritePatch(TypedDict):
     slo: NotRequired[float | None]
 
 
+class ReportedMetrics(TypedDict):
+    """The names of the metrics that a view's runs have reported, in alphabetical order."""
+
+    metrics: list[str]
+
+
 class Repository(TypedDict):
     """A Git repository whose documents the cluster applies and keeps in sync (GitOps)."""
 
@@ -8916,6 +8934,20 @@ class RuleRequestPatch(TypedDict):
     enabled: NotRequired[bool | None]
 
 
+class RunChart(TypedDict):
+    """The aggregated points of a view."""
+
+    chart: dict[str, Any]
+    """A chart as in a report. Its times are local, and it has no labels if there are no runs."""
+    runs: int
+    sql: str
+    """The query for the chart's values."""
+    since: str
+    until: str
+    notice: str
+    """A warning if runs that the chart should cover are only in cold storage."""
+
+
 class RunContext(TypedDict):
     """The values that a run shares with its repeats, and the requester of this repeat."""
 
@@ -8933,20 +8965,6 @@ class RunContext(TypedDict):
     """The user or API key that asked for this repeat."""
 
 
-class RunDifference(TypedDict):
-    """A value that differs between the last attempts of two runs. A missing value is null."""
-
-    id: str
-    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
-    label: str
-    group: Literal["cause", "result", "detail"]
-    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
-    left: Any
-    right: Any
-    step: int | None
-    """The number of the step at which the left run recorded the value."""
-
-
 class RunGroup(TypedDict):
     """A number of runs, how many of them failed, and the median duration of the others."""
 
@@ -8960,6 +8978,49 @@ class RunInputs(TypedDict):
 
     inputs: NotRequired[dict[str, Any]]
     """Input values by name. The job refers to them as `${{ inputs.NAME }}`."""
+
+
+class RunSelection(TypedDict):
+    """A part of a chart. A run must meet all given conditions, and ranges include both ends.
+
+    `time` is a range on the time axis, without a zone. `value` and `against` are ranges of the two
+    measures. `hours` (as in 09:00) and `weeks` (as the date of a Monday) refer to a run's start.
+    """
+
+    time: NotRequired[list[str] | None]
+    value: NotRequired[list[float] | None]
+    against: NotRequired[list[float] | None]
+    groups: NotRequired[list[str] | None]
+    except_groups: NotRequired[list[str] | None]
+    hours: NotRequired[list[str] | None]
+    weeks: NotRequired[list[str] | None]
+
+
+class RunView(TypedDict):
+    """The runs that a chart shows, and how it draws them. Its period is given separately."""
+
+    kind: NotRequired[Literal["series", "bars", "distribution", "heatmap", "calendar", "scatter"]]
+    """The type of chart."""
+    jobs: NotRequired[list[str]]
+    """Jobs by name or ID. Defaults to all."""
+    namespace: NotRequired[str]
+    """Only the runs in this namespace."""
+    tag: NotRequired[str]
+    """Only jobs with this tag, such as team:data."""
+    measure: NotRequired[str]
+    """One of duration, lateness, runs, failures, failure_rate, attempts, cpu, memory, cost, or
+    metric:NAME.
+    """
+    statistic: NotRequired[Literal["", "median", "mean", "p95", "max", "total"]]
+    """How runs are summarized. The default depends on the measure."""
+    by: NotRequired[str]
+    """The grouping: one of job, namespace, host, version, status, trigger, cause, weekday,
+    hour, or tag:KEY.
+    """
+    against: NotRequired[str]
+    """The measure on the x axis of a scatter plot."""
+    previous: NotRequired[bool]
+    """Whether to overlay the previous period."""
 
 
 class CommentAdded(TypedDict):
@@ -9301,6 +9362,40 @@ class SecretRequestPatch(TypedDict):
     value: NotRequired[str | None]
     description: NotRequired[str | None]
     hosts: NotRequired[list[str] | None]
+
+
+class SelectedRun(TypedDict):
+    """A run with its value in a chart."""
+
+    id: str
+    job: str
+    status: str
+    completed_at: str
+    value: float
+    cause: str | None
+
+
+class SelectedRuns(TypedDict):
+    """The selected runs of a chart, and what distinguishes them from its other runs."""
+
+    total: int
+    others: int
+    runs: list[SelectedRun]
+    """Up to 100 of them, with the highest values first."""
+    differences: list[app__features__explore__schemas__RunDifference]
+    """The largest first. Empty if nothing stands out."""
+    sql: str
+    """The query for all selected runs."""
+
+
+class SelectionRequest(TypedDict):
+    """A view, its period, and the part of its chart that is selected."""
+
+    view: NotRequired[RunView]
+    since: NotRequired[str | None]
+    until: NotRequired[str | None]
+    zone: NotRequired[str]
+    selection: RunSelection
 
 
 class Semaphore(TypedDict):
@@ -11831,6 +11926,29 @@ class WrittenReports(TypedDict):
     reports: list[dict[str, Any]]
     total: int
     next_cursor: str | None
+
+
+class app__features__explore__schemas__RunDifference(TypedDict):
+    """A statement, and the shares of the selected and of the other runs for which it is true."""
+
+    name: str
+    text: str
+    selected: float
+    others: float
+
+
+class app__features__replay__schemas__RunDifference(TypedDict):
+    """A value that differs between the last attempts of two runs. A missing value is null."""
+
+    id: str
+    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
+    label: str
+    group: Literal["cause", "result", "detail"]
+    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
+    left: Any
+    right: Any
+    step: int | None
+    """The number of the step at which the left run recorded the value."""
 
 
 # Former names, which remain valid.

@@ -1,0 +1,264 @@
+"""Aggregates any number of points to a chart of bounded size, in DuckDB.
+
+Single runs are drawn as dots. Runs that would overlap share a dot, but a failed run shares it only
+with other failures, so every failure and every outlier is visible.
+"""
+
+# ruff: noqa: S608  # users' text is quoted
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from datetime import date, datetime, timedelta
+from itertools import pairwise
+from textwrap import indent
+from typing import Any, Final
+
+from analytics.charts.bins import bin_label, histogram_edges, time_step
+from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, series_colors
+from analytics.charts.view_sql import literals
+from analytics.reports.document import Band, Chart, Dots, Shape
+from engine.core.english import WEEKDAYS, counted
+from engine.model.run_view import GROUPINGS, Measure
+
+SERIES_MAX: Final = 8
+CATEGORIES_MAX: Final = 40
+"""Further groups are combined as `OTHERS`."""
+INTERVALS_MAX: Final = 200
+DOT_COLUMNS, DOT_ROWS = 200, 50
+EXACT_DOTS_MAX: Final = 2_500
+"""Up to this many runs each have their own dot."""
+OTHERS: Final = "(others)"
+PREVIOUS: Final = "previous period"
+FAILED: Final = "failed"
+STATISTICS: Final = {
+    "median": "median(value)",
+    "mean": "avg(value)",
+    "p95": "quantile_cont(value, 0.95)",
+    "max": "max(value)",
+    "total": "sum(value)",
+}
+HOURS: Final = tuple(f"{hour:02}:00" for hour in range(24))
+DAYS: Final = tuple(day.title() for day in WEEKDAYS)
+_MONDAY: Final = datetime.fromisoformat("2000-01-03")
+"""The time from which DuckDB's `time_bucket` counts."""
+
+Rows = Sequence[Sequence[Any]]
+RunSql = Callable[[str], Rows]
+
+
+class Aggregator:
+    """Draws the points of one query. Creating it already runs a query, so that `count` is known.
+
+    Args:
+        run: runs a query, and returns its rows as JSON values.
+        points: a query with the columns `value`, `series` and `is_previous`. Depending on the type
+            of chart, it also needs `time`, `local_start`, `against` and `is_failure`.
+        measure: describes `value`.
+        by: the name of the grouping in `series`, or "".
+        groups_max: the number of groups to show.
+
+    Attributes:
+        sql: the query for the values of the last chart.
+        groups: the groups that are shown, in order.
+    """
+
+    def __init__(self, run: RunSql, points: str, measure: Measure, by: str, groups_max: int):
+        self._run, self._measure, self._by = run, measure, by
+        self._with = f"WITH points AS NOT MATERIALIZED (\n{indent(points, '  ')}\n)\n"
+        self._statistic = STATISTICS[measure.statistic]
+        self.sql = points
+        order = f"ORDER BY {self._statistic} FILTER (NOT is_previous) DESC, 1" if by else ""
+        top = run(
+            f"{self._with}SELECT series, sum(count(*) FILTER (NOT is_previous)) OVER ()::BIGINT, "
+            "min(min(value)) OVER (), max(max(value)) OVER (), count(*) OVER () "
+            f"FROM points GROUP BY 1 {order} LIMIT {groups_max}"
+        )
+        _, self.count, self._low, self._high, total = top[0] if top else ("", 0, 0, 0, 0)
+        self.groups: list[str] = _in_natural_order([name for name, *_ in top], by)
+        self._series, self._note = "series", ""
+        if total > groups_max:
+            self._series = f"if(series IN {literals(self.groups)}, series, '{OTHERS}') AS series"
+            self._note = f"{OTHERS} combines the {counted(total - groups_max, 'lowest group')}."
+            self.groups.append(OTHERS)
+        is_bad = measure.is_tally and "is_failure" in measure.sql
+        self._color = STATUS_COLOR[FAILED] if is_bad else ACCENT
+
+    def series(self, start: datetime, end: datetime) -> Chart:
+        """Draw the measure over time: totals as bars, and otherwise a line above the runs."""
+        is_total, span_s = self._measure.statistic == "total", (end - start).total_seconds()
+        has_dots = not (is_total or self._measure.is_tally)
+        runs_per_group = self.count // max(1, len(self.groups))
+        step_s = time_step(
+            span_s, min(INTERVALS_MAX, max(16, runs_per_group // 5)) if has_dots else INTERVALS_MAX
+        )
+        step = timedelta(seconds=step_s)
+        first = start - (start - _MONDAY) % step
+        labels = [(first + index * step).isoformat() for index in range(-((first - end) // step))]
+        interval = f"time_bucket(INTERVAL {step_s} SECOND, time)"
+        has_bands = has_dots and not self._by
+        quantiles = ", quantile_cont(value, [0.05, 0.25, 0.75, 0.95]) AS quantiles" * has_bands
+        rows = [(x[:19], *rest) for x, *rest in self._values(f"{interval} AS time", more=quantiles)]
+        labels = sorted({*labels, *(row[0] for row in rows)})  # a clock change can add an interval
+        ranges = {row[0]: row[4] for row in rows if has_bands and not row[2]}
+        p05, p25, p75, p95 = (
+            tuple(ranges[label][i] if label in ranges else None for label in labels)
+            for i in range(4)
+        )
+        bands = (Band("middle 90 %", ACCENT, p05, p95), Band("middle 50 %", ACCENT, p25, p75))
+        return self._chart(
+            "bars" if is_total else "line",
+            labels,
+            rows,
+            axis="time",
+            step_s=step_s,
+            x_range=(start.isoformat(), end.isoformat()),
+            bands=bands if has_bands else (),
+            dots=self._dots("time", "epoch(time)", span_s) if has_dots else (),
+        )
+
+    def bars(self) -> Chart:
+        """Draw one bar for each group."""
+        rows = [(group, "", *rest) for _, group, *rest in self._values("NULL AS x")]
+        return self._chart("grouped_bars", self.groups, rows, groups=[""])
+
+    def distribution(self) -> Chart:
+        """Draw a histogram, in which the groups are stacked."""
+        ((median,),) = self._run(f"{self._with}SELECT median(value) FROM points")
+        unit = self._measure.unit
+        edges = histogram_edges(self._low, median or 0, self._high, unit, self.count)
+        labels = {low: bin_label(low, high, unit) for low, high in pairwise(edges)}
+        cases = " ".join(
+            f"WHEN value >= {low:.17e} THEN {i}" for i, low in reversed([*enumerate(labels)])
+        )
+        counts = self._values(f"CASE {cases} ELSE 0 END AS bin", "count(*)")
+        rows = [(labels[edges[index]], *rest) for index, *rest in counts]
+        return self._chart(
+            "bars", [*labels.values()], rows, name="runs", unit="count", edges=tuple(edges)
+        )
+
+    def heatmap(self) -> Chart:
+        """Draw a row for each group, and a column for each hour of the day."""
+        return self._heatmap(HOURS, self._values(f"{GROUPINGS['hour']} AS hour"))
+
+    def calendar(self, first: date, last: date) -> Chart:
+        """Draw a row for each weekday, and a column for each week."""
+        monday = first - timedelta(first.weekday())
+        weeks = {str(monday + timedelta(days)) for days in range(0, (last - monday).days + 1, 7)}
+        rows = self._values("date_trunc('week', local_start)::DATE AS week")
+        return self._heatmap(sorted(weeks | {row[0] for row in rows}), rows, x_title="Week of")
+
+    def scatter(self, against: Measure) -> Chart:
+        """Draw the measure against another, with the line of least squares."""
+        ((low, high, slope, intercept, r),) = self._run(
+            f"{self._with}SELECT min(against), max(against), regr_slope(value, against), "
+            "regr_intercept(value, against), corr(value, against) FROM points"
+        )
+        ends = sorted({low or 0, high or 0})
+        has_fit = len(ends) > 1 and isinstance(r, float)
+        fit = (
+            f"The correlation is {r:.2f} (R² = {r * r:.2f})."
+            if has_fit
+            else "One measure does not vary."
+        )
+        return self._chart(
+            "line",
+            [*map(str, ends)],
+            [(str(x), "", False, intercept + slope * x) for x in ends if has_fit],
+            groups=[""],
+            name="fitted line",
+            axis="number",
+            x_title=against.title,
+            x_unit=against.unit,
+            dots=self._dots("against", "against", ends[-1] - ends[0]),
+            note=f"{fit} {self._note}".strip(),
+        )
+
+    def _values(self, x: str, statistic: str = "", more: str = "") -> Rows:
+        """Return the rows `(x, series, is_previous, value, *more)`."""
+        self.sql = (
+            f"{self._with}SELECT {x}, {self._series}, is_previous,\n"
+            f"  {statistic or self._statistic} AS value{more}\n"
+            "FROM points\nGROUP BY 1, 2, 3\nORDER BY 1, 2, 3"
+        )
+        return self._run(self.sql)
+
+    def _heatmap(self, labels: Sequence[str], rows: Rows, **fields: Any) -> Chart:
+        groups = DAYS if self._by == "weekday" else self.groups
+        rows = [*(("", group, False, None) for group in groups), *rows]
+        return self._chart(
+            "heatmap", labels, rows, groups, colors=(self._color,) * len(groups), **fields
+        )
+
+    def _chart(
+        self,
+        shape: Shape,
+        labels: Sequence[str],
+        rows: Rows,
+        groups: Sequence[str] = (),
+        name: str = "",
+        **fields: Any,
+    ) -> Chart:
+        """Arrange rows as series. `name` is that of the only series, if there are no groups."""
+        measure, groups = self._measure, groups or self.groups
+        name = name or (measure.title.lower() if measure.is_tally else measure.statistic)
+        values: dict[tuple[str, bool], dict[str, float]] = defaultdict(dict)
+        for label, group, is_previous, value, *_ in rows:
+            values[group, is_previous][label] = value
+        keys = sorted(values, key=lambda key: (key[1], [*groups, key[0]].index(key[0])))
+        names = {
+            (group, is_previous): ", ".join(filter(None, (group, PREVIOUS)))
+            if is_previous
+            else group or name
+            for group, is_previous in keys
+        }
+        colors = self._colors()
+        defaults: dict[str, Any] = {
+            "unit": measure.unit,
+            "colors": tuple(colors.get(group, GREY if old else self._color) for group, old in keys),
+            "note": self._note,
+        }
+        return Chart(
+            title=measure.title,
+            shape=shape,
+            labels=tuple(labels) if self.count else (),
+            series={names[key]: tuple(map(values[key].get, labels)) for key in keys if self.count},
+            tones=(),
+            faint=tuple(names[key] for key in keys if key[1]),
+            **defaults | fields,
+        )
+
+    def _colors(self) -> dict[str, str]:
+        return series_colors(self.groups) | {OTHERS: GREY} if self._by else {}
+
+    def _dots(self, x: str, position: str, width: float) -> tuple[Dots, ...]:
+        """Return the highest run in each cell of a grid over the chart."""
+        cell = f"{x}, value, series"
+        if self.count > EXACT_DOTS_MAX:
+            x_step, y_step = width / DOT_COLUMNS or 1, (self._high - self._low) / DOT_ROWS or 1
+            cell = f"floor({position} / {x_step}), floor(value / {y_step})"
+        rows = self._run(
+            f"{self._with}SELECT arg_max({x}, value), max(value), count(*), is_failure, "
+            f"arg_max(series, value) FROM points WHERE NOT is_previous GROUP BY {cell}, is_failure "
+            "ORDER BY 4, 1, 2"
+        )
+        colors = self._colors()
+        dots: dict[str, list[tuple[str, float, int]]] = defaultdict(list)
+        for at, value, count, is_failure, group in rows:
+            name = (group if group in colors else OTHERS) if self._by else "runs"
+            dots[FAILED if is_failure else name].append((str(at).removesuffix("Z"), value, count))
+        colors[FAILED] = STATUS_COLOR[FAILED]
+        return tuple(
+            Dots(name, colors.get(name, GREY), *zip(*own, strict=True))
+            for name, own in dots.items()
+        )
+
+
+def _in_natural_order(groups: Iterable[str], by: str) -> list[str]:
+    if by == "weekday":
+        return sorted(groups, key=DAYS.index)
+    return (
+        sorted(groups, key=lambda name: (len(name), name))
+        if by in ("hour", "version")
+        else [*groups]
+    )

@@ -1,0 +1,305 @@
+"""Draws a chart as a Plotly figure, for the console and for HTML reports.
+
+Each point's `customdata` says what it stands for: its layer, and its indexes in the chart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import date, datetime, timedelta
+from textwrap import shorten, wrap
+from typing import Final
+
+from analytics.charts.colors import ANNOTATION_COLOR, GRID, STATUS_COLOR, translucent
+from analytics.charts.parts import (
+    Figure,
+    band,
+    category_figure,
+    count_axis,
+    day_axis,
+    escape_for_plotly,
+)
+from analytics.charts.units import axis_unit, format_cell
+from analytics.reports.document import Chart
+
+SERIES, DOTS, ANNOTATIONS = "series", "dots", "annotations"
+MARKERS_MAX: Final = 60
+SHADED_MAX: Final = 12
+"""With more annotations than this, their periods are not shaded."""
+CELL_SIZE: Final = 0.88
+TICK_LENGTH_MAX: Final = 32
+_SYMBOLS: Final = {"anomaly": "diamond", "incident": "triangle-down", "edit": "square"}
+
+
+def plot(chart: Chart, height: int = 260) -> Figure:
+    """Build the figure of a chart."""
+    if chart.shape == "heatmap":
+        return _heatmap(chart)
+    x_size, y_size = scales(chart)
+
+    def xs(labels: Iterable[str], step_s: int = 0) -> list[str] | list[float]:
+        if step_s:  # a value is drawn in the middle of its interval
+            return [
+                str(datetime.fromisoformat(at) + timedelta(seconds=step_s / 2)) for at in labels
+            ]
+        if chart.axis == "number":
+            return [float(label) / x_size for label in labels]
+        return [*map(escape_for_plotly, labels)]
+
+    def ys(values: Iterable[float | None]) -> list[float | None]:
+        return [None if value is None else value / y_size for value in values]
+
+    x, traces = xs(chart.labels, chart.step_s), []
+    for index, dots in enumerate(chart.dots):
+        traces.append(_dots(chart, index) | {"x": xs(dots.x), "y": ys(dots.y)})
+    for shaded in chart.bands:
+        low, high = band(
+            [*map(str, x)], ys(shaded.low), ys(shaded.high), translucent(shaded.color, 0.16)
+        )
+        traces += [
+            low | {"connectgaps": True},
+            high | {"connectgaps": True, "name": shaded.name, "showlegend": True},
+        ]
+    for index, values in enumerate(chart.series.values()):
+        traces.append(_series(chart, index) | {"x": x, "y": ys(values)})
+    figure = category_figure([*traces, *_annotation_markers(chart)], height=height)
+    frame = figure["layout"]
+    frame |= {
+        "barmode": "group" if chart.shape == "grouped_bars" else "relative",
+        "bargap": 0.08 if chart.edges else 0.3,
+        "showlegend": len(figure["data"]) > 1,
+        "hovermode": "closest",
+        "shapes": [*_annotation_shapes(chart, y_size)],
+    }
+    frame["xaxis"] |= _x_axis(chart)
+    frame["yaxis"] |= _value_axis(_largest(chart)[1], chart.unit)
+    if chart.annotations:  # they have a strip of their own
+        frame["yaxis"]["domain"] = [0, 1 - 18 / height]
+        frame["yaxis2"] = {"domain": [1 - 16 / height, 1], "visible": False, "fixedrange": True}
+    return figure
+
+
+def scales(chart: Chart) -> tuple[float, float]:
+    """Return how many of the chart's units are one unit of the x axis, and of the y axis."""
+    x, y = _largest(chart)
+    return axis_unit(x, chart.x_unit)[0], axis_unit(y, chart.unit)[0]
+
+
+def _largest(chart: Chart) -> tuple[float, float]:
+    columns = (*chart.series.values(), *(dots.y for dots in chart.dots))
+    labels = chart.labels if chart.axis == "number" else ()
+    return (
+        max((abs(float(label)) for label in labels), default=0),
+        max((abs(value or 0) for values in columns for value in values), default=0),
+    )
+
+
+def _value_axis(largest: float, unit: str) -> Figure:
+    if unit in ("ms", "bytes"):
+        return {"ticksuffix": f" {axis_unit(largest, unit)[1]}"}
+    axes: dict[str, Figure] = {
+        "count": count_axis(largest),
+        "share": {"tickformat": ".2~%"} | ({} if largest else {"range": [0, 1]}),
+        "money": {"tickprefix": "$", "exponentformat": "none"},
+    }
+    return axes.get(unit, {})
+
+
+def _x_axis(chart: Chart) -> Figure:
+    axis: Figure = {"title": {"text": escape_for_plotly(chart.x_title)}} if chart.x_title else {}
+    if days := parse_day_labels(chart.labels):
+        return axis | day_axis(min(days), max(days))
+    if chart.axis == "time":
+        return axis | {"type": "date"} | ({"range": chart.x_range} if chart.x_range else {})
+    if chart.axis == "number":
+        return axis | {"type": "linear"} | _value_axis(_largest(chart)[0], chart.x_unit)
+    if chart.edges:
+        return axis | {"nticks": 10}
+    return axis | {"labelalias": {escape_for_plotly(label): _tick(label) for label in chart.labels}}
+
+
+def _tick(label: str) -> str:
+    is_long = len(label) > TICK_LENGTH_MAX
+    return escape_for_plotly(f"{label[: TICK_LENGTH_MAX - 13]}…{label[-12:]}" if is_long else label)
+
+
+def _hover(*lines: str) -> str:
+    wrapped = (
+        part
+        for line in lines
+        for part in (wrap(shorten(line, 300), 60) if len(line) > 60 else [line])
+    )
+    return "<br>".join(map(escape_for_plotly, filter(None, wrapped)))
+
+
+def _series(chart: Chart, index: int) -> Figure:
+    (name, values), color = [*chart.series.items()][index], chart.series_colors()[index]
+    is_faint = name in chart.faint
+    trace: Figure = {
+        "name": _tick(name),
+        "legendgroup": name,
+        "marker": {"color": color},
+        "customdata": [[SERIES, index, position] for position in range(len(values))],
+        "hovertext": [
+            _hover(label, f"{name}: {format_cell(value, chart.unit)}")
+            for label, value in zip(chart.short_labels(), values, strict=True)
+        ],
+        "hoverinfo": "text",
+    }
+    if chart.shape == "grouped_bars" or (chart.shape == "bars" and not is_faint):
+        # The outline keeps a bar visible that is less than a pixel high.
+        trace["marker"]["line"] = {"color": color, "width": [1 if value else 0 for value in values]}
+        return trace | {"type": "bar", "opacity": 0.5 if is_faint else 1}
+    count = sum(value is not None for value in values)
+    has_markers = chart.shape == "points" or (count <= MARKERS_MAX and not chart.dots)
+    trace["marker"]["size"] = 6 if has_markers else 1
+    return (
+        trace
+        | {
+            "type": "scatter",
+            "mode": "markers" if chart.shape == "points" else "lines+markers",
+            "line": {"color": color, "width": 2, "dash": "dot" if is_faint else "solid"},
+            "connectgaps": bool(chart.colors),
+            "cliponaxis": False,
+        }
+        | ({"stackgroup": "total"} if chart.shape == "area" else {})
+    )
+
+
+def _dots(chart: Chart, index: int) -> Figure:
+    dots = chart.dots[index]
+    is_failed = dots.color == STATUS_COLOR["failed"]
+    is_crowded = sum(len(layer.x) for layer in chart.dots) > 300
+    return {
+        "type": "scatter",
+        "mode": "markers",
+        "name": _tick(dots.name),
+        "legendgroup": dots.name,
+        "showlegend": dots.name not in chart.series,
+        "cliponaxis": False,
+        "marker": {
+            "color": dots.color,
+            "symbol": "x" if is_failed else "circle",
+            "size": 7 if is_failed or not is_crowded else 4,
+            "opacity": 1 if is_failed else 0.55,
+        },
+        "customdata": [[DOTS, index, position] for position in range(len(dots.x))],
+        "hovertext": [
+            _hover(
+                x[:19].replace("T", " ")
+                if chart.axis == "time"
+                else format_cell(float(x), chart.x_unit),
+                f"{dots.name}: {format_cell(y, chart.unit)}",
+                f"and {count - 1:,} more here" if count > 1 else "",
+            )
+            for x, y, count in zip(dots.x, dots.y, dots.counts, strict=True)
+        ],
+        "hoverinfo": "text",
+    }
+
+
+def _annotation_markers(chart: Chart) -> Iterator[Figure]:
+    for kind, color in ANNOTATION_COLOR.items():
+        if own := {i: event for i, event in enumerate(chart.annotations) if event.kind == kind}:
+            yield {
+                "type": "scatter",
+                "mode": "markers",
+                "name": kind,
+                "yaxis": "y2",
+                "x": [event.start for event in own.values()],
+                "y": [0] * len(own),
+                "marker": {"color": color, "symbol": _SYMBOLS[kind], "size": 9},
+                "cliponaxis": False,
+                "customdata": [[ANNOTATIONS, index, 0] for index in own],
+                "hovertext": [_hover(event.text) for event in own.values()],
+                "hoverinfo": "text",
+            }
+
+
+def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
+    is_named = False
+    for event in chart.annotations:
+        color = ANNOTATION_COLOR[event.kind]
+        span = {"type": "rect", "x0": event.start, "x1": event.end, "layer": "below"}
+        if len(chart.annotations) <= SHADED_MAX:
+            yield span | {
+                "yref": "paper",
+                "y0": 0,
+                "y1": 1,
+                "fillcolor": translucent(color, 0.07),
+                "line": {"color": translucent(color, 0.3), "width": 1},
+            }
+        if event.low is not None and event.high is not None:
+            green = STATUS_COLOR["success"]
+            yield span | {
+                "y0": event.low / y_size,
+                "y1": event.high / y_size,
+                "fillcolor": translucent(green, 0.2),
+                "line": {"color": green, "width": 2},
+                "name": "expected",
+                "showlegend": not is_named,
+            }
+            is_named = True
+
+
+def _heatmap(chart: Chart) -> Figure:
+    """Draw the cells as bars, because Plotly cannot select the cells of its own heatmaps."""
+    names, color = [*chart.series], chart.series_colors()[0]
+    cells = [
+        (row, column, value)
+        for row, name in enumerate(names)
+        for column, value in enumerate(chart.series[name])
+    ]
+    size, values = scales(chart)[1], [value or 0 for *_, value in cells]
+    low, high = min(0, *values), max(values)
+    scale = {
+        "color": [value / size for *_, value in cells if value is not None],
+        "colorscale": [[0, translucent(color, 0.14)], [1, color]],
+        "cmin": low / size,
+        "cmax": high / size if high > low else 1,
+        "colorbar": {"thickness": 10, "outlinewidth": 0}
+        | _value_axis(max(high, -low) or 1, chart.unit),
+    }
+    traces = []
+    for is_empty, marker in ((True, {"color": GRID}), (False, scale)):
+        own = [cell for cell in cells if (cell[2] is None) is is_empty]
+        traces.append(
+            {
+                "type": "bar",
+                "x": [chart.labels[column] for _, column, _ in own],
+                "base": [row - CELL_SIZE / 2 for row, *_ in own],
+                "y": [CELL_SIZE] * len(own),
+                "width": CELL_SIZE,
+                "marker": {**marker, "cornerradius": 2, "line": {"width": 0}},
+                "customdata": [[SERIES, row, column] for row, column, _ in own],
+                "hovertext": [
+                    _hover(
+                        names[row],
+                        f"{chart.x_title} {chart.labels[column]}".strip(),
+                        format_cell(value, chart.unit),
+                    )
+                    for row, column, value in own
+                ],
+                "hoverinfo": "text",
+            }
+        )
+    figure = category_figure(traces, height=max(280, 60 + 16 * len(names)))
+    frame = figure["layout"]
+    frame |= {"barmode": "overlay", "hovermode": "closest", "showlegend": False}
+    frame["xaxis"] |= {"categoryorder": "array", "categoryarray": chart.labels, "nticks": 12}
+    frame["yaxis"] |= {
+        "tickvals": [*range(len(names))],
+        "ticktext": [*map(_tick, names)],
+        "range": [len(names) - 0.5, -0.5],
+        "showgrid": False,
+    }
+    return figure
+
+
+def parse_day_labels(labels: Sequence[str]) -> list[date]:
+    """Parse chart labels as ISO dates, or return an empty list if any label is not a date."""
+    try:
+        days = [date.fromisoformat(label) for label in labels]
+    except ValueError:
+        return []
+    return days if [day.isoformat() for day in days] == list(labels) else []

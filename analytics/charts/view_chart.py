@@ -1,0 +1,120 @@
+"""Draws a view of runs for a period, with the anomalies, incidents and edits in it."""
+
+# users' text is quoted
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from analytics.charts.aggregation import CATEGORIES_MAX, SERIES_MAX, Aggregator, RunSql
+from analytics.charts.period import Period
+from analytics.charts.view_sql import grouping_of, job_conditions, measure_of, points_sql
+from analytics.reports.document import Annotation, Chart
+from engine.core.english import counted
+from engine.model.run_view import KINDS_OF_SINGLE_RUNS, Measure, RunView, measure_named
+
+ANNOTATIONS_MAX: Final = 60
+_ANNOTATIONS: Final = """
+FROM (
+  SELECT 'anomaly', id, job_name || ': ' || evidence, epoch_us(first_at) AS first_us,
+    epoch_us(last_at) AS last_us, low, high,
+    coalesce(metric, if(type IN ('slowdown', 'speedup', 'outlier'), '', NULL)), unit
+  FROM anomalies WHERE {jobs}
+  UNION ALL
+  SELECT 'edit', job_id, concat(job_name, ': version ', version, ' by ', changed_by),
+    epoch_us(recorded_at), epoch_us(recorded_at), NULL, NULL, NULL, ''
+  FROM job_versions WHERE change = 'updated' AND {jobs}
+  UNION ALL
+  SELECT 'incident', id, arg_max(title || ': ' || cause, happened_at), epoch_us(min(happened_at)),
+    coalesce(epoch_us(max(happened_at) FILTER (change = 'resolved')), {until}), NULL, NULL, NULL, ''
+  FROM incidents WHERE kind <> 'finding' AND list_has_any(
+    jobs::VARCHAR[], (SELECT list(namespace || '/' || job_name) FROM job_versions WHERE {jobs})
+  )
+  GROUP BY id
+)
+WHERE first_us < {until} AND last_us >= {since} ORDER BY first_us DESC, 2 LIMIT {limit}
+"""
+_INTERVALS: Final = (
+    (604_800, "week"),
+    (86_400, "day"),
+    (3_600, "hour"),
+    (60, "minute"),
+    (1, "second"),
+)
+
+
+class ViewChart(NamedTuple):
+    """The chart of a view, the query for its values, and the number of runs in it."""
+
+    chart: Chart
+    sql: str
+    runs: int
+
+
+def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
+    """Draw a view that names its jobs by their IDs. Without runs, the chart has no labels."""
+    measure = measure_of(view.measure)
+    measure = measure._replace(statistic=view.statistic or measure.statistic)
+    groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
+    points = Aggregator(run, points_sql(view, period), measure, grouping_of(view), groups_max)
+    start, end = period.position(period.since_us), period.position(period.until_us)
+    match view.kind:
+        case "series":
+            chart, annotations = points.series(start, end), [*_annotations(run, view, period)]
+            if len(annotations) > ANNOTATIONS_MAX:
+                note = f"{chart.note} Only the latest {ANNOTATIONS_MAX} events are marked."
+                chart = replace(chart, note=note.strip())
+            chart = replace(
+                chart, annotations=(*annotations[:ANNOTATIONS_MAX],), x_title=period.clock.title
+            )
+        case "bars":
+            chart = points.bars()
+        case "distribution":
+            chart = points.distribution()
+        case "heatmap":
+            chart = points.heatmap()
+        case "calendar":
+            chart = points.calendar(start.date(), period.position(period.until_us - 1).date())
+        case "scatter":
+            chart = points.scatter(measure_of(view.against))
+    return ViewChart(replace(chart, title=_title(view, measure, chart)), points.sql, points.count)
+
+
+def _title(view: RunView, measure: Measure, chart: Chart) -> str:
+    by, title = grouping_of(view).replace(":", " ", 1), measure.title
+    if not (measure.is_tally or view.kind in KINDS_OF_SINGLE_RUNS):
+        title += f" ({measure.statistic})"
+    size, name = next(pair for pair in _INTERVALS if chart.step_s % pair[0] == 0)
+    interval = counted(chart.step_s // size, name).removeprefix("1 ")
+    grouped = f", by {by}" if by else ""
+    return {
+        "series": f"{title} per {interval}{grouped}",
+        "bars": f"{title} by {by}",
+        "distribution": f"{title}: distribution{grouped}",
+        "heatmap": f"{title} by {by} and hour",
+        "calendar": f"{title} by day",
+        "scatter": f"{title} against {chart.x_title}{grouped}",
+    }[view.kind]
+
+
+def _annotations(run: RunSql, view: RunView, period: Period) -> Iterator[Annotation]:
+    sql = _ANNOTATIONS.format(
+        jobs=" AND ".join(job_conditions(view, tags_in="jobs")) or "true",
+        since=period.since_us,
+        until=period.until_us,
+        limit=ANNOTATIONS_MAX + 1,
+    )
+    for kind, key, text, first_us, last_us, low, high, measured, unit in run(sql):
+        start = period.position(max(first_us, period.since_us)).isoformat()
+        end = period.position(min(last_us, period.until_us)).isoformat()
+        has_range = (
+            measured is not None
+            and measure_named(measured) == view.measure
+            and len(view.jobs) == 1
+            and view.statistic != "total"
+        )
+        factor = 1000 if unit == "s" else 1
+        expected = (low * factor, high * factor) if has_range and None not in (low, high) else ()
+        yield Annotation(kind, key, text, start, end, *expected)

@@ -1,0 +1,166 @@
+"""Shows a view of runs on any page, and writes it as the URL of the Explore page."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import msgspec
+import orjson
+import streamlit as st
+
+from analytics.charts.clock import chart_clock_for
+from analytics.charts.parts import CONFIG
+from analytics.charts.plot import ANNOTATIONS, DOTS, plot
+from analytics.charts.selecting import (
+    Selection,
+    box_selection,
+    cell_selection,
+    dot_selection,
+    outline,
+)
+from analytics.reports.document import Chart
+from app.console.session import Console
+from app.console.widgets import descriptions
+from app.console.widgets.format import plain
+from app.console.widgets.run_filter import links_row, open_in_sql
+from app.console.widgets.time_range import TimeRange
+from app.features.sql.calls import REPORT_TIMEOUT_S
+from app.sdk.chronos_client.course import data_of
+from engine.core.english import counted
+from engine.model.run_view import RunView
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+PREFIX: Final = "view_"
+"""The URL has each field of a view under its name with this prefix."""
+SELECTED: Final = "selected"
+ZONE: Final = "view_zone"
+_EVENTS: Final = "_chart_events"
+_ANNOTATION_PAGES: Final = {
+    "anomaly": ("anomalies", "finding"),
+    "incident": ("notifications", "incident"),
+    "edit": ("job", "id"),
+}
+
+
+class ChartSpec(NamedTuple):
+    """A view of runs with its period, whose zone is that of the chart."""
+
+    view: RunView
+    period: TimeRange
+
+    def request(self, console: Console, route: str, **fields: Any) -> Any:
+        """Send the view to a route below `/api/v1/explore`, which may take as long as a report."""
+        body = {
+            "view": self.view.model_dump(exclude_defaults=True),
+            "since": self.period.since,
+            "until": self.period.until,
+            "zone": self.period.zone,
+        }
+        path = f"/api/v1/explore/{route}"
+        return data_of(
+            console.client.send("POST", path, document=body | fields, timeout=REPORT_TIMEOUT_S)
+        )
+
+    def params(self, console: Console, selection: Selection | None = None) -> dict[str, str]:
+        """Return the URL parameters that open the view in Explore."""
+        fields = self.view.model_dump(exclude_defaults=True)
+        fields |= {"jobs": ",".join(self.view.jobs), "previous": "true" * self.view.previous}
+        if self.view.namespace == console.namespace:
+            fields["namespace"] = ""
+        params = {PREFIX + name: value for name, value in fields.items() if value}
+        if selection or self.period.zone != console.zone:  # a selection has local times
+            params[ZONE] = self.period.zone
+        if selection:
+            params[SELECTED] = orjson.dumps(selection).decode()
+        return params | self.period.params
+
+
+class Gesture(NamedTuple):
+    """What the user has just chosen in a chart: a shorter period, or some of its runs."""
+
+    spec: ChartSpec
+    selection: Selection | None = None
+
+
+def view_chart(console: Console, spec: ChartSpec, *, key: str, height: int = 260) -> None:
+    """Show a view outside Explore. Dragging over it or clicking it continues there."""
+    drawn: types.RunChart = spec.request(console, "chart")
+    if gesture := show_chart(console, spec, drawn, key=key, height=height):
+        console.go("explore", **gesture.spec.params(console, gesture.selection))
+    with links_row():
+        console.link("Explore", "explore", **spec.params(console))
+        open_in_sql(console, drawn["sql"])
+
+
+def show_chart(
+    console: Console,
+    spec: ChartSpec,
+    drawn: types.RunChart,
+    *,
+    key: str,
+    height: int,
+    zooms: bool = True,
+    selection: Selection | None = None,
+) -> Gesture | None:
+    """Show a view's chart, and return the user's gesture. A click on a run or event opens it."""
+    chart = msgspec.convert(drawn["chart"], Chart)
+    scope = f"{counted(drawn['runs'], 'run')} · times in {spec.period.zone}"
+    st.markdown(f"**{plain(chart.title)}** &nbsp; :gray[{plain(scope)}]")
+    if note := f"{drawn['notice']} {chart.note if chart.labels else ''}".strip():
+        st.caption(plain(note))
+    if not chart.labels:
+        st.caption("No run in this period has this measure.")
+        return None
+    zooms &= chart.axis == "time"
+    figure = plot(chart, height)
+    is_area = chart.shape == "heatmap" or (bool(chart.dots) and not zooms)
+    figure["layout"] |= {"dragmode": "select", "selectdirection": "d" if is_area else "h"}
+    if selection:
+        figure["layout"]["shapes"] = [
+            *figure["layout"].get("shapes", ()),
+            outline(chart, selection),
+        ]
+    # A new key clears the selection, which Streamlit would otherwise report on every run.
+    key = f"{key}_{st.session_state.setdefault(_EVENTS, 0)}"
+    event: Any = st.plotly_chart(
+        figure,
+        key=key,
+        alt=descriptions.report_chart(drawn["chart"]),
+        config=CONFIG,
+        on_select="rerun",
+        selection_mode=["points", "box"],
+    )
+    boxes, points = event["selection"].get("box"), event["selection"]["points"]
+    if not (boxes or points):
+        return None
+    st.session_state[_EVENTS] += 1
+    if boxes and zooms:
+        zone = chart_clock_for((drawn["since"], drawn["until"]), spec.period.zone).display_zone
+        start, end = sorted(
+            datetime.fromisoformat(x).replace(tzinfo=zone).astimezone(UTC) for x in boxes[0]["x"]
+        )
+        return Gesture(spec._replace(period=TimeRange(start, end, zone=spec.period.zone)))
+    if boxes:
+        return Gesture(spec, box_selection(chart, boxes[0]))
+    return Gesture(spec, _clicked(console, spec, chart, *points[0]["customdata"]))
+
+
+def _clicked(
+    console: Console, spec: ChartSpec, chart: Chart, layer: str, index: int, position: int
+) -> Selection | None:
+    if layer == ANNOTATIONS:
+        page, parameter = _ANNOTATION_PAGES[chart.annotations[index].kind]
+        console.go(page, **{parameter: chart.annotations[index].id})
+        return None
+    if layer == DOTS:
+        selection = dot_selection(chart, index, position)
+        if len(runs := spec.request(console, "selection", selection=selection)["runs"]) == 1:
+            console.go("execution", id=runs[0]["id"])
+        return selection
+    if [*chart.series][index] in chart.faint:
+        return None
+    is_group = spec.view.by or chart.shape == "heatmap"
+    return cell_selection(chart, [index] if is_group else [], [position])

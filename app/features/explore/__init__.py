@@ -1,0 +1,9 @@
+"""Charts of runs by any measure and grouping, and the comparison of selected runs."""
+
+from app.feature import Feature, Routes
+
+FEATURE = Feature(
+    requires=("sql",),
+    routes=(Routes("api:router", under=("/api/v1/explore",)),),
+    pages=("calendar", "explore"),
+)

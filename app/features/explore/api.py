@@ -1,0 +1,112 @@
+"""REST routes that draw a view of runs, and compare the runs in a part of it with the others."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import msgspec
+from starlette.requests import Request
+
+from analytics.charts.aggregation import Rows, RunSql
+from analytics.charts.period import Period
+from analytics.charts.view_chart import view_chart
+from analytics.charts.view_sql import job_conditions, recorded_since
+from app.api.body import read_model
+from app.api.deps import instant, services_of
+from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job_id
+from app.api.problems import Reply, answer, invalid
+from app.api.routing import ApiRouter
+from app.features.explore.schemas import (
+    ChartRequest,
+    ReportedMetrics,
+    RunChart,
+    SelectedRuns,
+    SelectionRequest,
+)
+from app.features.explore.selection import selected_runs
+from app.features.sql.computed import query_context
+from app.features.sql.freshness import wait_for_export
+from app.features.sql.streaming import run_in_own_thread
+from app.node.services import Services
+from engine.core import limits
+from engine.core.clock import DAY_US, MINUTE_US, rfc3339
+from engine.history.retention.window import window_notice
+from engine.model.run_view import RunView
+from engine.timing.zones import find_zone
+
+router = ApiRouter(prefix="/api/v1/explore", needs="execution:read", tags=["explore"])
+
+YEARS_MAX: Final = 20
+SPAN_US_MAX: Final = YEARS_MAX * 366 * DAY_US
+METRICS_MAX: Final = 1_000
+
+
+@router.post("/chart", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))
+async def draw_chart(request: Request) -> Reply[RunChart]:
+    """Aggregate the runs of a view to the points of its chart."""
+    run, view, period = await _prepare(request, await read_model(request, ChartRequest))
+    drawn = await run_in_own_thread(partial(view_chart, run, view, period))
+    first_us = period.previous_us if view.previous else period.since_us
+    return answer(
+        {
+            "chart": msgspec.to_builtins(drawn.chart),
+            "runs": drawn.runs,
+            "sql": drawn.sql,
+            "since": rfc3339(period.since_us),
+            "until": rfc3339(period.until_us),
+            "notice": window_notice(services_of(request).history, first_us),
+        }
+    )
+
+
+@router.post("/metrics", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))
+async def find_metrics(request: Request) -> Reply[ReportedMetrics]:
+    """List up to 1,000 metrics that a view's jobs have reported since the start of its period."""
+    run, view, period = await _prepare(request, await read_model(request, ChartRequest))
+    rows = " AND ".join([recorded_since(period.since_us), *job_conditions(view, tags_in="jobs")])
+    sql = f"SELECT DISTINCT name FROM run_metrics WHERE {rows} ORDER BY 1 LIMIT {METRICS_MAX}"  # noqa: S608  # quoted
+    return answer({"metrics": [name for (name,) in await run_in_own_thread(partial(run, sql))]})
+
+
+@router.post(
+    "/selection", responses=errors(400, 404, 503), openapi_extra=json_body(SelectionRequest)
+)
+async def compare_selection(request: Request) -> Reply[SelectedRuns]:
+    """List the runs in a part of a chart, and rank how they differ from the chart's other runs."""
+    body = await read_model(request, SelectionRequest)
+    compare = partial(selected_runs, *await _prepare(request, body), body.selection)
+    return answer(await run_in_own_thread(compare))
+
+
+async def _prepare(request: Request, body: ChartRequest) -> tuple[RunSql, RunView, Period]:
+    """Return a function that runs SQL as the caller, the view with job IDs, and its period."""
+    services, namespace = services_of(request), body.view.namespace or None
+    jobs = [await find_job_id(services, ref, namespace) for ref in body.view.jobs]
+    view, zone = body.view.model_copy(update={"jobs": jobs}), find_zone(body.zone).name
+    await wait_for_export(request)
+    until_us = instant(body.until, "until") if body.until else services.clock.now_us() + 1
+    if until_us > services.clock.now_us() + SPAN_US_MAX:
+        raise invalid("until", f"is more than {YEARS_MAX} years ahead", "choose another period")
+    earliest_us = max(0, until_us - SPAN_US_MAX)
+    if body.since:
+        since_us = instant(body.since, "since")
+    else:
+        rows = " AND ".join(job_conditions(view)) or "true"
+        sql = f"SELECT epoch_us(min(completed_at)) FROM executions WHERE {rows}"  # noqa: S608  # quoted
+        ((first_us,),) = await run_in_own_thread(partial(_run, services, None, sql))
+        since_us = min(first_us or until_us, until_us) - MINUTE_US
+    if not earliest_us <= since_us < until_us:
+        raise invalid(
+            "since", f"is not within the {YEARS_MAX} years before until", "choose another period"
+        )
+    period = Period(since_us, until_us, zone)
+    return partial(_run, services, period), view, period
+
+
+def _run(services: Services, period: Period | None, sql: str) -> Rows:
+    context = query_context(services, {}, period.cost_days if period else None)
+    context = replace(context, is_report=True, is_trusted=True)
+    return services.sandbox.query(sql, limits.SQL_ROWS.maximum, context=context).rows or []
