@@ -19,11 +19,13 @@ from tests.bench.baselines import baselines
 from tests.bench.brokers import messages
 from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
+from tests.bench.charts import charts
 from tests.bench.claims import claims
 from tests.bench.cold_storage import cold_storage_queries
 from tests.bench.console import console
 from tests.bench.cron import next_fires
 from tests.bench.demo import demo
+from tests.bench.differences import differences
 from tests.bench.dispatch import dispatch
 from tests.bench.events import events
 from tests.bench.failover import failover
@@ -81,6 +83,8 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "baselines": lambda _quick: baselines(),
     "capacity": lambda _quick: capacity(),
     "canaries": lambda quick: canaries(20 if quick else 300),
+    "charts": lambda quick: charts(200_000 if quick else 10_000_000),
+    "differences": lambda quick: differences(30 if quick else 300),
     "demo": lambda _quick: demo(),
     "depots": lambda quick: cold_storage_queries(1_000_000 if quick else 100_000_000),
     "forecasts": lambda _quick: forecasts(),

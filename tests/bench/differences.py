@@ -13,6 +13,7 @@ import pandas as pd
 from app.features.explore.schemas import RunSelection
 from app.features.explore.selection import selected_runs
 from engine.model.run_view import RunView
+from tests.bench.table import Row
 from tests.kit.chart_history import ChartHistory, period_of, random_runs
 
 CAUSES = ("host", "version", "weekday", "input region", "metric:rows", "neighbor:shop/rival")
@@ -63,15 +64,12 @@ def first_difference(history, seed, cause=None):
     return found[0]["name"] if found else None
 
 
-def main(first_seed=1000, cases=300):
+def differences(cases, first_seed=1000):
     history, found, invented = ChartHistory(), Counter(), 0
     for seed in range(first_seed, first_seed + cases):
         cause = CAUSES[seed % len(CAUSES)]
         found[cause] += first_difference(history, seed, cause) == cause
         invented += first_difference(history, seed) is not None
-    print(f"the planted cause is first in {found.total()} of {cases} cases: {dict(found)}")
-    print(f"a difference is reported for {invented} of {cases} random selections")
-
-
-if __name__ == "__main__":
-    main()
+    for cause, count in found.items():
+        yield Row(f"the planted cause is first: {cause}", f"{count} of {cases // len(CAUSES)}")
+    yield Row("random selections with a difference", f"{invented} of {cases}")

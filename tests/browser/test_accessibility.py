@@ -71,7 +71,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "replay",
         "replay?id={execution}&step=5&breakpoint=3&watch=attempt",
         "timeline",
-        "calendar",
+        "explore",
         "live",
         "channels",
         "rules",

@@ -1,4 +1,4 @@
-"""The console's 15 most common tasks, each from Overview and within a limit of clicks.
+"""The console's most common tasks, each from Overview and within a limit of clicks.
 
 Typing and choosing the field to type in are not counted. The node is set up as by
 `make run COMMANDS=host`. The first tests use it empty, and the others load the demo company.
@@ -324,6 +324,65 @@ def test_find_out_what_got_slower(user: User) -> None:
         page.wait_for_url("**/anomalies")
         expect(page.get_by_role("main")).to_contain_text("index-rebuild")
         expect(page.get_by_role("main")).to_contain_text(re.compile(r"\d min, since \d"))
+
+
+def explore(user, chart, **choices):
+    """Choose a type of chart and other options on the Explore page."""
+    if chart:
+        user.click("radio", chart)
+    for label, option in choices.items():
+        idle(user.page)
+        user.page.get_by_role("combobox", name=label.replace("_", " ")).fill(option)
+        user.click("option", re.compile(f"^([a-z-]+/)?{option}$"))
+        user.page.keyboard.press("Escape")
+    idle(user.page)
+
+
+def drag_over_chart(page, start, end):
+    """Drag between two points, which are given as shares of the plot's width and height."""
+    idle(page)
+    box = page.locator(".nsewdrag").first.bounding_box()
+    for (x, y), action in ((start, page.mouse.down), (end, page.mouse.up)):
+        page.mouse.move(box["x"] + x * box["width"], box["y"] + y * box["height"], steps=5)
+        action()
+
+
+@pytest.mark.usefixtures("company")
+def test_find_out_why_some_runs_are_slow(user: User) -> None:
+    with user.task(clicks=3) as page:
+        user.click("link", "Insights")
+        explore(user, "Distribution", Jobs="margin-report")
+        expect(page.get_by_role("main")).to_contain_text(re.compile(r"distribution\s+\d\d runs"))
+        drag_over_chart(page, (0.33, 0.5), (0.999, 0.5))
+        differences = page.locator(".st-key-card_differences")
+        expect(differences).to_contain_text("search-reindex is running at the same time")
+        page.reload()
+        expect(differences).to_contain_text("search-reindex is running at the same time")
+
+
+@pytest.mark.usefixtures("company")
+def test_find_the_loads_without_rows(user: User) -> None:
+    with user.task(clicks=6) as page:
+        user.click("link", "Insights")
+        explore(user, "Distribution", Jobs="demo-data/orders-load", Measure="rows")
+        expect(page.get_by_role("main")).to_contain_text("rows: distribution")
+        drag_over_chart(page, (0.001, 0.5), (0.2, 0.5))
+        expect(page.locator(".st-key-card_differences")).to_contain_text("2 selected")
+        user.click("link", "demo-data/orders-load")
+        page.wait_for_url("**/execution?id=*")
+        expect(page.get_by_role("main")).to_contain_text("warning")
+
+
+@pytest.mark.usefixtures("company")
+def test_find_the_slowest_hour_and_whether_it_also_fails(user: User) -> None:
+    with user.task(clicks=5) as page:
+        user.click("link", "Insights")
+        explore(user, "Bars", Jobs="report-build", Group_by="hour")
+        expect(
+            page.get_by_label(re.compile(r"median at most [\d.]+ min \(14:00\)"))
+        ).to_be_visible()
+        explore(user, "", Measure="Failure rate")
+        expect(page.get_by_label(re.compile(r"rate at most [\d.]+% \(14:00\)"))).to_be_visible()
 
 
 @pytest.mark.usefixtures("company")

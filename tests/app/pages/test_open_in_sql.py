@@ -67,43 +67,48 @@ def traces(at: AppTest, chart: int) -> list[dict[str, Any]]:
     return list(orjson.loads(at.get("plotly_chart")[chart].proto.spec)["data"])
 
 
-def tooltips(at: AppTest, chart: int) -> dict[str, str]:
-    """Return the tooltips of the cells with runs in a heatmap."""
-    (cells,) = traces(at, chart)
-    named = zip(cells["customdata"], cells["hovertext"], strict=True)
-    return {name: text for (name,), text in named if "no runs" not in text}
-
-
 def click(at: AppTest, key: str, **point: Any) -> None:
     at.session_state[key] = {"selection": {"points": [point]}}
     at.run()
 
 
 def test_statistics(node: PageNode) -> None:
-    at, ((totals,), latest, hours, rates) = open_page(
+    at, ((totals,), durations, rates, hours) = open_page(
         node, "jobs.job", id=JOB, job_tab="Statistics"
     )
-    assert totals["runs"] == len(latest) == RUNS_IN_RANGE
-    assert f"**{totals['runs']}** runs, **{totals['failed'] / totals['runs']:.1%}**" in texts(at)
+    assert totals["runs"] == len(hours) == RUNS_IN_RANGE
+    assert (
+        f"**{totals['runs']}** automatic runs, **{totals['failed'] / totals['runs']:.1%}**"
+        in texts(at)
+    )
     mean, median = (milliseconds(totals[name]) for name in ("mean_ms", "median_ms"))
     assert f"mean **{mean}**, median {median}" in texts(at)
-    drawn = {run for trace in traces(at, 0) for (run,) in trace["customdata"]}
-    assert drawn == {run["id"] for run in latest}
-    cells = tooltips(at, 1)
-    assert cells.keys() == {hour["hour"] for hour in hours}
-    for hour in hours:
-        assert f"duration mean {milliseconds(hour['duration_mean_ms'])}" in cells[hour["hour"]]
-    assert traces(at, 2)[0]["y"][::-1] == pytest.approx([rate["failure_rate"] for rate in rates])
-    click(at, "week_heatmap", customdata=[hours[0]["hour"]])
-    assert len(rows(node, node.pages.went[-1][1])) == 1
+    successes, failures, *_ = traces(at, 0)
+    assert (len(successes["x"]) + totals["failed"], len(failures["x"])) == (
+        RUNS_IN_RANGE,
+        totals["failed"],
+    )
+    for chart, (name, result, size) in enumerate(
+        (("median", durations, 1000), ("failure rate", rates, 1))
+    ):
+        (line,) = (trace for trace in traces(at, chart) if trace.get("name") == name)
+        drawn = [size * value for value in line["y"] if value is not None]
+        assert drawn == pytest.approx([row["value"] for row in result])
 
 
-@pytest.mark.parametrize("scope", [{}, {"ns": "shop"}, {"calendar_job": OTHER}])
-def test_heatmap(node: PageNode, scope: dict[str, str]) -> None:
-    at, results = open_page(node, "overview.calendar", calendar_zone=ZONE, **scope)
-    for chart, (result, group) in enumerate(zip(results, ("day", "hour"), strict=True)):
-        drawn = {name: text.split("<br>")[1] for name, text in tooltips(at, chart).items()}
-        assert drawn == {row[group]: f"{row['runs']} runs" for row in result}
+@pytest.mark.parametrize("scope", [{"ns": "shop"}, {"view_jobs": OTHER}, {"view_tag": TAG}])
+def test_explore(node: PageNode, scope: dict[str, str]) -> None:
+    view = {"view_kind": "bars", "view_measure": "runs", "view_by": "tag:owner"}
+    at, ((row,),) = open_page(node, "explore.explore", **view, **scope)
+    (bars,) = traces(at, 0)
+    assert (bars["x"], bars["y"], row["value"]) == ([row["series"]], [RUNS_IN_RANGE], RUNS_IN_RANGE)
+
+
+def test_explore_has_the_costs_of_the_costs_page(node: PageNode) -> None:
+    _, (_, (job,)) = open_page(node, "costs.costs", ns="shop")
+    at, (intervals,) = open_page(node, "explore.explore", ns="shop", view_measure="cost")
+    drawn = sum(value or 0 for value in traces(at, 0)[0]["y"])
+    assert [drawn, sum(row["value"] for row in intervals)] == pytest.approx([job["cost"]] * 2, 1e-3)
 
 
 def test_timeline(node: PageNode) -> None:
@@ -134,9 +139,8 @@ def test_report(node: PageNode, scope: dict[str, str]) -> None:
     assert shown == [[next(iter(row.values())) for row in rows] for rows in sections if rows]
 
 
-@pytest.mark.parametrize("page", ["costs.costs", "overview.calendar"])
-def test_range_of_more_than_a_year_is_refused(node: PageNode, page: str) -> None:
-    (error,) = node.pages.open(page, since="400d").exception
+def test_range_of_more_than_a_year_is_refused(node: PageNode) -> None:
+    (error,) = node.pages.open("costs.costs", since="400d").exception
     assert "366 days" in error.message
 
 

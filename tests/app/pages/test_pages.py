@@ -116,10 +116,10 @@ def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> Non
 
 
 def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> None:
-    assert "** runs, " not in texts(node.pages.open("jobs.job", id=JOB))
-    app = node.pages.open("jobs.job", id=JOB, job_tab="Statistics", job_week_show="Lateness")
-    assert f"**{40 * 24}** runs" in texts(app)
-    assert app.get("plotly_chart")[1].proto.alt.startswith("Lateness (mean) by hour of the week")
+    assert " automatic runs, " not in texts(node.pages.open("jobs.job", id=JOB))
+    app = node.pages.open("jobs.job", id=JOB, job_tab="Statistics")
+    assert f"**{40 * 24}** automatic runs" in texts(app)
+    assert app.get("plotly_chart")[2].proto.alt.startswith("Duration (median) by weekday and hour")
 
 
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:

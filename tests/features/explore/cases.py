@@ -10,3 +10,8 @@ CASES = {
         "explore/selection", VIEW | {"selection": {"value": [0, 1e9]}}, is_expensive=True
     ),
 }
+
+PAGES = [
+    ("explore.explore", {"view_by": "job", "selected": '{"value": [0, 1e9]}'}),
+    ("explore.calendar", {}),
+]

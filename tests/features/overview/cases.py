@@ -12,6 +12,5 @@ WITHOUT_INPUT = (
 PAGES = [
     ("overview.overview", {}),
     ("overview.timeline", {}),
-    ("overview.calendar", {}),
     ("overview.live", {}),
 ]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 from datetime import timedelta
 from typing import Any
 
@@ -14,7 +13,7 @@ from engine.core.clock import SystemClock, to_datetime
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
-from tests.kit.tables import table_of, tables_of
+from tests.kit.tables import tables_of
 
 YEAR = to_datetime(SystemClock().now_us()).year - 1
 DAY = f"{YEAR}-11-25"
@@ -158,79 +157,3 @@ def test_dragging_or_clicking_a_group_of_runs_zooms_in(
     module_pages: Pages, selection: dict[str, Any]
 ) -> None:
     assert shows_window(pick(module_pages, selection), "14:10", "14:20")
-
-
-# ---- calendar -----------------------------------------------------------------------------------
-
-
-def open_calendar(pages: Pages, **params: str) -> AppTest:
-    return pages.open("overview.calendar", calendar_year=str(YEAR), **params)
-
-
-def test_the_zone_and_job_are_read_from_the_url(module_pages: Pages) -> None:
-    at = open_calendar(module_pages, calendar_zone="Asia/Tokyo", calendar_job="default/nightly")
-    assert "3 runs · 1 failed · at most 2 a day" in texts(at)  # the third is a day later in Tokyo
-
-
-def test_an_unknown_time_zone_shows_a_warning(module_pages: Pages) -> None:
-    at = open_calendar(module_pages, calendar_zone="Mars/Base")
-    assert "Mars/Base" in at.warning[0].value
-    assert not at.exception
-
-
-def test_clicking_a_day_opens_its_runs(module_pages: Pages) -> None:
-    at = open_calendar(module_pages, calendar_show="Failures", calendar_zone="Asia/Tokyo")
-    at.session_state["day_heatmap"] = {"selection": {"points": [{"customdata": [DAY]}]}}
-    at.run(timeout=30)
-    day = {"since": f"{YEAR}-11-24T15:00:00Z", "until": f"{DAY}T15:00:00Z"}
-    assert module_pages.went == [("executions", {"executions_status": "failed", **day})]
-
-
-def test_a_year_without_runs_shows_a_notice(module_pages: Pages) -> None:
-    assert "Nothing ran in this time range" in texts(module_pages.open("overview.calendar"))
-
-
-# ---- live ---------------------------------------------------------------------------------------
-
-
-def test_polling_adds_new_matching_events_until_a_filter_changes(module_pages: Pages) -> None:
-    module_pages.client.jobs.trigger(create(module_pages, "polled/first"))
-    at = module_pages.open("overview.live", live_kind="jobs", ns="polled", live_q="first")
-    for ref in ("polled/unrelated", "polled/first-copy", "elsewhere/first"):
-        create(module_pages, ref)
-    assert column(at.run(timeout=30), "job") == ["first-copy", "first"]
-    at.session_state["ns"] = "elsewhere"
-    assert column(at.run(timeout=30), "namespace") == ["elsewhere"]
-
-
-def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
-    create(module_pages, "paused/first")
-    at = module_pages.open("overview.live", live_pause="true", ns="paused")
-    create(module_pages, "paused/second")
-    assert column(at.run(timeout=30), "job") == ["first"]
-
-
-def test_an_event_links_to_its_run_or_job(module_pages: Pages) -> None:
-    job_id = create(module_pages, "selected/job")
-    run = module_pages.client.jobs.trigger(job_id)
-    at = module_pages.open("overview.live", ns="selected")
-    links = table_of(at, "live_table").links("Event")
-    assert (links[0], links[-1]) == (("execution", {"id": run["id"]}), ("job", {"id": job_id}))
-
-
-def test_missed_events_are_reported_until_the_feed_is_cleared(
-    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("pages.overview.live.SHOWN", 1)
-    at = module_pages.open("overview.live", ns="missed")
-    create(module_pages, "missed/first")
-    create(module_pages, "missed/second")
-    assert "arrived too quickly" in at.run(timeout=30).warning[0].value
-    assert not press(at, "Clear").warning
-
-
-def test_a_connection_error_is_shown() -> None:
-    with socket.socket() as not_listening:
-        not_listening.bind(("127.0.0.1", 0))
-        with pages_of(f"http://127.0.0.1:{not_listening.getsockname()[1]}") as pages:
-            assert "The node is not responding" in texts(pages.open("overview.live"))

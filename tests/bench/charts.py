@@ -1,0 +1,56 @@
+"""Times the views of Explore over 90 days, beside their queries in plain DuckDB."""
+
+import tempfile
+import time
+from functools import partial
+from pathlib import Path
+from timeit import repeat
+
+import duckdb
+
+from engine.core.clock import DAY_US, SystemClock, rfc3339
+from engine.history.storage.views import VIEWS
+from tests.bench.synthetic_history import write_history
+from tests.bench.table import Row
+from tests.kit.cluster import cluster, job, wait_for
+
+CHARTS = {
+    "one job": {"jobs": ["job-7"]},
+    "durations": {},
+    "failures by job": {"measure": "failures", "by": "job"},
+    "bars": {"kind": "bars"},
+    "distribution": {"kind": "distribution"},
+    "heatmap": {"kind": "heatmap"},
+    "scatter": {"kind": "scatter", "against": "lateness"},
+}
+
+
+def charts(rows):
+    """Measure on a history of `rows` runs of 200 jobs in one year."""
+    with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
+        node, now_us = nodes.leader(), SystemClock().now_us()
+        documents = (job(f"job-{number}", node.url, enabled=False) for number in range(200))
+        jobs = [node.request("POST", "/api/v1/jobs", json=document) for document in documents]
+        node.stop()
+        write_history(node.data_dir, jobs, rows, now_us)
+        wait_for(node.start().healthy, 300, what="the node is back")
+        time.sleep(15)  # the node rebuilds its derived tables
+        yield from measure(node, now_us)
+
+
+def measure(node, now_us):
+    with duckdb.connect() as db:
+        for table in ("executions", "job_versions"):
+            files = f"{node.data_dir}/export/{table}/*/*.parquet"
+            db.read_parquet(files, hive_partitioning=True).create_view(table)
+        for view in ("runs", "named_runs"):
+            db.execute(f"CREATE VIEW {view} AS {VIEWS[view].definition}")
+        for name, view in CHARTS.items():
+            body = {"view": view, "since": rfc3339(now_us - 90 * DAY_US), "zone": "Europe/Berlin"}
+            draw = partial(node.request, "POST", "/api/v1/explore/chart", json=body)
+            drawn = draw()
+            query = partial(lambda sql: db.sql(sql).fetchall(), drawn["sql"])
+            ours, plain = (min(repeat(call, number=1, repeat=2)) for call in (draw, query))
+            yield Row(
+                f"{name}, {drawn['runs']:,} runs", f"{ours:.2f} s, {ours / plain:.1f}x DuckDB"
+            )
