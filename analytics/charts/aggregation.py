@@ -74,7 +74,8 @@ class Aggregator:
             "min(min(value)) OVER (), max(max(value)) OVER (), count(*) OVER () "
             f"FROM points GROUP BY 1 {order} LIMIT {groups_max}"
         )
-        _, self.count, self._low, self._high, total = top[0] if top else ("", 0, 0, 0, 0)
+        summary: Sequence[Any] = top[0] if top else ("", 0, 0, 0, 0)
+        _, self.count, self._low, self._high, total = summary
         self.groups: list[str] = _in_natural_order([name for name, *_ in top], by)
         self._series, self._note = "series", ""
         if total > groups_max:

@@ -81,7 +81,7 @@ class RunView(Checked):
     ] = "series"
     jobs: Annotated[
         list[Text], Field(max_length=100, description="Jobs by name or ID. Defaults to all.")
-    ] = Field([])
+    ] = Field(default=[])
     namespace: Annotated[Text, Field(description="Only the runs in this namespace.")] = ""
     tag: Annotated[Text, Field(description="Only jobs with this tag, such as team:data.")] = ""
     measure: Annotated[

@@ -390,6 +390,7 @@ def test_accept_a_schedule_recommendation(user: User, node: Node) -> None:
     before = get(node, "jobs/demo-data/report-build")["schedule"]
     with user.task(clicks=5) as page:
         user.click("link", "Insights")
+        user.click("link", "Recommendations")
         row = page.locator("[class*=st-key-card_recommendation_]", has_text="report-build")
         user.click_on(row.get_by_role("button", name="Apply"))
         expect(page.get_by_text("Recommendation applied")).to_be_visible()

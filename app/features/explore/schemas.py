@@ -78,7 +78,7 @@ class SelectedRun(ResponseModel):
     cause: str | None
 
 
-class RunDifference(ResponseModel):
+class SelectionDifference(ResponseModel):
     """A statement, and the shares of the selected and of the other runs for which it is true."""
 
     name: str
@@ -94,7 +94,7 @@ class SelectedRuns(ResponseModel):
     others: int
     runs: list[SelectedRun]
     """Up to 100 of them, with the highest values first."""
-    differences: list[RunDifference]
+    differences: list[SelectionDifference]
     """The largest first. Empty if nothing stands out."""
     sql: str
     """The query for all selected runs."""

@@ -3444,7 +3444,7 @@ class ExecutionsCompared(TypedDict):
 
     left: dict[str, Any]
     right: dict[str, Any]
-    differences: NotRequired[list[app__features__replay__schemas__RunDifference]]
+    differences: NotRequired[list[RunDifference]]
     """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
@@ -8965,6 +8965,20 @@ class RunContext(TypedDict):
     """The user or API key that asked for this repeat."""
 
 
+class RunDifference(TypedDict):
+    """A value that differs between the last attempts of two runs. A missing value is null."""
+
+    id: str
+    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
+    label: str
+    group: Literal["cause", "result", "detail"]
+    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
+    left: Any
+    right: Any
+    step: int | None
+    """The number of the step at which the left run recorded the value."""
+
+
 class RunGroup(TypedDict):
     """A number of runs, how many of them failed, and the median duration of the others."""
 
@@ -9382,10 +9396,19 @@ class SelectedRuns(TypedDict):
     others: int
     runs: list[SelectedRun]
     """Up to 100 of them, with the highest values first."""
-    differences: list[app__features__explore__schemas__RunDifference]
+    differences: list[SelectionDifference]
     """The largest first. Empty if nothing stands out."""
     sql: str
     """The query for all selected runs."""
+
+
+class SelectionDifference(TypedDict):
+    """A statement, and the shares of the selected and of the other runs for which it is true."""
+
+    name: str
+    text: str
+    selected: float
+    others: float
 
 
 class SelectionRequest(TypedDict):
@@ -11926,29 +11949,6 @@ class WrittenReports(TypedDict):
     reports: list[dict[str, Any]]
     total: int
     next_cursor: str | None
-
-
-class app__features__explore__schemas__RunDifference(TypedDict):
-    """A statement, and the shares of the selected and of the other runs for which it is true."""
-
-    name: str
-    text: str
-    selected: float
-    others: float
-
-
-class app__features__replay__schemas__RunDifference(TypedDict):
-    """A value that differs between the last attempts of two runs. A missing value is null."""
-
-    id: str
-    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
-    label: str
-    group: Literal["cause", "result", "detail"]
-    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
-    left: Any
-    right: Any
-    step: int | None
-    """The number of the step at which the left run recorded the value."""
 
 
 # Former names, which remain valid.

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.kit.page_node import PageNode, assert_rendered, field, unescaped_texts
+from tests.kit.page_node import PageNode, assert_rendered, unescaped_texts
 from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
@@ -56,9 +56,9 @@ def test_dragging_changes_the_period_in_the_charts_zone(node):
 
 def test_a_link_has_the_view_and_the_selection(node):
     app = explore(node, view_kind="distribution")
-    field(app, "Jobs").select("default/load").run()
+    app.multiselect[0].select("default/load").run()
     shared = explore(node, **in_url(select(app, box=[{"x": [3, 99], "y": [0, 1]}])))
-    assert field(shared, "Jobs").value == ["default/load"]
+    assert shared.multiselect[0].value == ["default/load"]
     assert len(table_of(shared, "selected_runs").ids) == 5
     assert "weekday is Sunday" in shared.get("progress")[0].proto.text
 
