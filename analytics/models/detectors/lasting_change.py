@@ -37,6 +37,8 @@ RECOVERED: Final = 0.5
 """An anomaly ends once the level is within this fraction of the expected range from normal."""
 GRADUAL_MIN: Final = 5
 """A change is gradual if a slope that begins this many values before its shift fits better."""
+EARLIER_STEPS_MIN: Final = 1 / 3
+"""Smaller shifts before a large one belong to its change if they make up this fraction of it."""
 GROWTH_STAGES: Final = 3
 STAGE_VALUES_MIN: Final = 8
 GROWTH_US_MIN: Final = 21 * DAY_US
@@ -171,10 +173,13 @@ def _changes(baseline: Baseline, scale: Scale) -> Iterator[_Change]:
         if not begin or not is_normal[begin]:
             continue
         normal = float(np.median(levels[:begin][is_normal[:begin]][-BEFORE_MAX:]))
-        first_step = begin
-        if _score(levels - normal, scale)[begin] < 1:
-            first_step = _first_step(levels, is_normal, edges[1 : number + 1])
-            normal = float(levels[first_step - 1]) if first_step < begin else normal
+        first_step = _first_step(levels, is_normal, edges[1 : number + 1])
+        before, between, after = levels[[first_step - 1, begin - 1, begin]]
+        is_staged = abs(between - before) >= EARLIER_STEPS_MIN * abs(after - before)
+        if first_step < begin and (is_staged or _score(levels - normal, scale)[begin] < 1):
+            normal = float(before)
+        else:
+            first_step = begin
         apart = levels - normal
         if _score(apart, scale)[begin] < 1:
             continue

@@ -67,6 +67,17 @@ def test_change_in_the_first_week_has_its_real_levels_and_date(
     assert change.evidence == f"{levels}, since {5 + day} January"
 
 
+@pytest.mark.parametrize(
+    ("factor", "levels", "day"), [(1.33, "1.0 to 1.6 s", 20), (3, "1.2 to 3.6 s", 32)]
+)
+def test_an_earlier_step_counts_if_it_is_much_of_the_change(factor, levels, day) -> None:
+    runs = hourly(0, days=45, fails=0.0)
+    runs = replace(runs, duration_ms=np.random.default_rng(0).normal(1000, 20, len(runs)))
+    (change,) = changes(slower(slower(runs, 24 * 20, factor=1.2), 24 * 32, factor=factor))
+    assert change.evidence.startswith(levels)
+    assert abs(change.first_us - runs.at_us[24 * day]) < 5 * DAY_US
+
+
 def test_slowdown_of_a_weekly_job_is_reported_and_resolved() -> None:
     runs = slower(noise(7, 20, every_us=7 * DAY_US, fails=0.0), 12, 17, factor=4)
     (opened,) = changes(head(runs, 15))
