@@ -91,7 +91,7 @@ class Aggregator:
         has_dots = not (is_total or self._measure.is_tally)
         runs_per_group = self.count // max(1, len(self.groups))
         step_s = time_step(
-            span_s, min(INTERVALS_MAX, max(16, runs_per_group // 5)) if has_dots else INTERVALS_MAX
+            span_s, INTERVALS_MAX if is_total else min(INTERVALS_MAX, max(16, runs_per_group // 5))
         )
         step = timedelta(seconds=step_s)
         first = start - (start - _MONDAY) % step

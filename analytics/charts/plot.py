@@ -25,10 +25,17 @@ from analytics.reports.document import Chart
 SERIES, DOTS, ANNOTATIONS = "series", "dots", "annotations"
 MARKERS_MAX: Final = 60
 SHADED_MAX: Final = 12
-"""With more annotations than this, their periods are not shaded."""
+"""With more annotations of one kind than this, their periods are not shaded."""
+EXPECTED_MARGIN: Final = 0.03
+"""The share of the time axis by which an expected range extends beyond its anomaly."""
 CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
-_SYMBOLS: Final = {"anomaly": "diamond", "incident": "triangle-down", "edit": "square"}
+_SYMBOLS: Final = {
+    "anomaly": "diamond",
+    "incident": "triangle-down",
+    "edit": "square",
+    "fault": "cross",
+}
 
 
 def plot(chart: Chart, height: int = 260) -> Figure:
@@ -73,6 +80,9 @@ def plot(chart: Chart, height: int = 260) -> Figure:
     }
     frame["xaxis"] |= _x_axis(chart)
     frame["yaxis"] |= _value_axis(_largest(chart)[1], chart.unit)
+    if chart.bands and chart.dots and (largest := _largest(chart)[1]):
+        # After a volatile period, a detector's band is so wide that it would flatten the runs.
+        frame["yaxis"]["autorangeoptions"] = {"clipmax": 1.5 * largest / y_size}
     if chart.annotations:  # they have a strip of their own
         frame["yaxis"]["domain"] = [0, 1 - 18 / height]
         frame["yaxis2"] = {"domain": [1 - 16 / height, 1], "visible": False, "fixedrange": True}
@@ -141,8 +151,10 @@ def _series(chart: Chart, index: int) -> Figure:
         "marker": {"color": color},
         "customdata": [[SERIES, index, position] for position in range(len(values))],
         "hovertext": [
-            _hover(label, f"{name}: {format_cell(value, chart.unit)}")
-            for label, value in zip(chart.short_labels(), values, strict=True)
+            _hover(label, f"{name}: {format_cell(value, chart.unit)}", *_ranges(chart, position))
+            for position, (label, value) in enumerate(
+                zip(chart.short_labels(), values, strict=True)
+            )
         ],
         "hoverinfo": "text",
     }
@@ -164,6 +176,15 @@ def _series(chart: Chart, index: int) -> Figure:
         }
         | ({"stackgroup": "total"} if chart.shape == "area" else {})
     )
+
+
+def _ranges(chart: Chart, position: int) -> list[str]:
+    return [
+        f"{shaded.name}: {format_cell(shaded.low[position], chart.unit)} to "
+        f"{format_cell(shaded.high[position], chart.unit)}"
+        for shaded in chart.bands
+        if shaded.high[position] is not None
+    ]
 
 
 def _dots(chart: Chart, index: int) -> Figure:
@@ -221,7 +242,7 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
     for event in chart.annotations:
         color = ANNOTATION_COLOR[event.kind]
         span = {"type": "rect", "x0": event.start, "x1": event.end, "layer": "below"}
-        if len(chart.annotations) <= SHADED_MAX:
+        if sum(other.kind == event.kind for other in chart.annotations) <= SHADED_MAX:
             yield span | {
                 "yref": "paper",
                 "y0": 0,
@@ -231,11 +252,15 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
             }
         if event.low is not None and event.high is not None:
             green = STATUS_COLOR["success"]
+            # The range of a single run would have no width.
+            margin = timedelta(seconds=EXPECTED_MARGIN * chart.step_s * len(chart.labels))
             yield span | {
+                "x0": str(datetime.fromisoformat(event.start) - margin),
+                "x1": str(datetime.fromisoformat(event.end) + margin),
                 "y0": event.low / y_size,
                 "y1": event.high / y_size,
                 "fillcolor": translucent(green, 0.2),
-                "line": {"color": green, "width": 2},
+                "line": {"color": green, "width": 1},
                 "name": "expected",
                 "showlegend": not is_named,
             }

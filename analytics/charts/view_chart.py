@@ -18,9 +18,11 @@ from engine.model.run_view import KINDS_OF_SINGLE_RUNS, Measure, RunView, measur
 ANNOTATIONS_MAX: Final = 60
 _ANNOTATIONS: Final = """
 FROM (
-  SELECT 'anomaly', id, job_name || ': ' || evidence, epoch_us(first_at) AS first_us,
+  SELECT 'anomaly', id, job_name || ': ' || evidence,
+    epoch_us(first_at) - if(type = 'irregular' AND unit = 's', 1e6 * value, 0)::BIGINT AS first_us,
     epoch_us(last_at) AS last_us, low, high,
-    coalesce(metric, if(type IN ('slowdown', 'speedup', 'outlier'), '', NULL)), unit
+    CASE WHEN metric <> '' THEN metric
+      WHEN unit = if(type = 'failures', 'share', 'ms') THEN '' END, unit
   FROM anomalies WHERE {jobs}
   UNION ALL
   SELECT 'edit', job_id, concat(job_name, ': version ', version, ' by ', changed_by),
@@ -111,7 +113,7 @@ def _annotations(run: RunSql, view: RunView, period: Period) -> Iterator[Annotat
         end = period.position(min(last_us, period.until_us)).isoformat()
         has_range = (
             measured is not None
-            and measure_named(measured) == view.measure
+            and view.measure == ("failure_rate" if unit == "share" else measure_named(measured))
             and len(view.jobs) == 1
             and view.statistic != "total"
         )

@@ -63,7 +63,7 @@ class Dots(msgspec.Struct, frozen=True):
 class Annotation(msgspec.Struct, frozen=True):
     """An event on a time axis. `low` and `high` are the range that an anomaly has left."""
 
-    kind: Literal["anomaly", "incident", "edit"]
+    kind: Literal["anomaly", "incident", "edit", "fault"]
     id: str
     text: str
     start: str

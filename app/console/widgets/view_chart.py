@@ -19,7 +19,7 @@ from analytics.charts.selecting import (
     dot_selection,
     outline,
 )
-from analytics.reports.document import Chart
+from analytics.reports.document import Annotation, Chart
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.format import plain
@@ -85,9 +85,22 @@ class Gesture(NamedTuple):
     selection: Selection | None = None
 
 
-def view_chart(console: Console, spec: ChartSpec, *, key: str, height: int = 260) -> None:
-    """Show a view outside Explore. Dragging over it or clicking it continues there."""
+def view_chart(
+    console: Console,
+    spec: ChartSpec,
+    *,
+    key: str,
+    height: int = 260,
+    anomaly: Annotation | None = None,
+) -> None:
+    """Show a view outside Explore. Dragging over it or clicking it continues there.
+
+    With `anomaly`, a time axis marks that anomaly instead of those in the history.
+    """
     drawn: types.RunChart = spec.request(console, "chart")
+    if anomaly and spec.view.kind == "series":
+        events = [one for one in drawn["chart"].get("annotations", ()) if one["kind"] != "anomaly"]
+        drawn["chart"]["annotations"] = [msgspec.to_builtins(anomaly), *events]
     if gesture := show_chart(console, spec, drawn, key=key, height=height):
         console.go("explore", **gesture.spec.params(console, gesture.selection))
     with links_row():
