@@ -17,7 +17,7 @@ from engine.model.jobs.tags import split_tag
 from pages.jobs.bulk import job_actions, undoable_changes
 from pages.jobs.job_columns import JobList, enabled_switch, identify_job
 
-PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs")
+PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs", keywords="upcoming next scheduled soon due")
 PAGE_SIZE: Final = 50
 PACE_S: Final = 10.0
 STATES: Final[dict[str, dict[str, Any]]] = {

@@ -44,7 +44,7 @@ _TIME_VISIT: Final = """url => new Promise(done => {
   const hosts = ".stBidiComponent, .stBidiComponent *"
   const hasRows = element => [...element.querySelectorAll(hosts)].some(
     host => host.shadowRoot?.querySelector(".table :is(tbody tr, .empty)"))
-  const isList = /\\/(jobs|upcoming|executions|pauses)?$/.test(url)
+  const isList = /\\/(jobs|executions|pauses)?$/.test(url)
   const isShown = isList ? hasRows : isContent
   const begun = performance.now()
   let first = 0

@@ -53,7 +53,6 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
     [
         "",
         "jobs",
-        "upcoming",
         "job?id={job}",
         "editor",
         "editor?id={job}",

@@ -33,7 +33,6 @@ PAGES = [
     ("jobs.job", {"id": "$job", "job_tab": "Statistics"}),
     ("jobs.job", {"id": "$job", "job_tab": "Troubleshoot"}),
     ("jobs.job", {"id": "$job", "job_tab": "Runs"}),
-    ("jobs.upcoming", {}),
     ("jobs.editor", {}),
     ("jobs.editor", {"id": "$job"}),
     ("jobs.editor", {"writes": "weekly"}),

@@ -260,7 +260,9 @@ def test_upcoming_lists_the_enabled_jobs_of_the_namespace_by_next_run(node: Page
     for name, schedule in schedules.items():
         node.create_job(name, namespace="soon", schedule=schedule, enabled=True)
     node.create_job("disabled", namespace="soon", enabled=False)
-    assert table_of(node.pages.open("jobs.upcoming", ns="soon"), "upcoming")["Job"] == [
+    node.pages.open("jobs.upcoming")
+    page, params = node.pages.went[-1]
+    assert table_of(node.pages.open(f"jobs.{page}", ns="soon", **params), "jobs")["Job"] == [
         "b-sooner",
         "a-later",
         "c",
