@@ -1,4 +1,4 @@
-"""Draws the console's menu in the sidebar, and the tabs of its current entry above the page."""
+"""Draws the console's menu in the sidebar, and the tabs of its current entry below the title."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, first_job
+from app.console.widgets.layout import empty_state, first_job, offer_history
 from engine.core.english import counted
 from pages.advice import evidence
 from pages.advice.balancing import move_button, undoable_batches
@@ -31,6 +31,7 @@ def ranked_list(console: Console) -> None:
     jobs = console.client.jobs.list(namespace=namespace, limit=1).first()["total"]
     if not jobs and not namespace:
         first_job(console)
+        console.link("Import history to get recommendations at once", "import_history")
         return
     ranking = _ranking(console, namespace)
     rows = ranking["recommendations"]
@@ -60,6 +61,7 @@ def ranked_list(console: Console) -> None:
             "retries or its timeout do not fit its runs.",
             key="recommendations",
         )
+        offer_history(console)
     if jobs > BALANCED_JOBS_MAX:
         st.caption("To find jobs that start at the same time, open **Crowded minutes**.")
     if earlier := [done for done in ranking["applied"] if done["job_id"] != just_applied]:

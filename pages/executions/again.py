@@ -33,6 +33,7 @@ def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
         empty_state("No run chosen", "Open a run and press Rerun with changes.", key="again")
+        console.link("All runs", "executions")
         return
     original = console.client.executions.read(identity)
     if not takes_change(original):

@@ -51,6 +51,7 @@ def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
         empty_state("No run chosen", "Open one from the list of runs.", key="execution")
+        console.link("All runs", "executions")
         return
     execution = console.client.executions.read(identity)
     work = None if execution["status"] in (*OPEN, "success") else read_work(console, identity)

@@ -57,6 +57,7 @@ def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
+        console.link("All jobs", "jobs")
         return
     if renamed := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
         console.go("job", **{**st.query_params.to_dict(), TAB_KEY: renamed})

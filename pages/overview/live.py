@@ -125,7 +125,9 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
             icon=":material/more_horiz:",
         )
     if not feed.events:
-        empty_state("Nothing yet", "Events appear here as they happen.", key="live")
+        empty_state(
+            "Nothing yet", "Run a job, and its events appear here as they happen.", key="live"
+        )
         return
     _table(console, feed)
     state = " Updates are paused." if paused else ""

@@ -67,6 +67,7 @@ class TimeAxis:
             "title": None,
             "scale": {"domain": [0, self.span_ms], "nice": False, "zero": False},
             "axis": {
+                "orient": "top",  # below many rows, it would be off the screen
                 "values": [round(x) for x, _ in marks],
                 "labelExpr": f"{labels}[datum.value]",
                 "labelOverlap": "greedy",

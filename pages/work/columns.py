@@ -12,7 +12,7 @@ from app.console.widgets.format import clock, localize_timestamps
 
 Row = Mapping[str, Any]
 """Any document that has the fields of `WorkIdentity` and a reason."""
-_COLORS: Final = {"succeeded": "green", "repaired": "green", "open": "blue", "missed": "orange"}
+_COLORS: Final = {"succeeded": "green", "repaired": "green", "open": "blue"}
 
 
 def state_badge(state: str) -> Cell:

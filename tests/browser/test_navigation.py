@@ -64,6 +64,7 @@ def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
     expect(menu.get_by_role("link")).to_have_count(12)
     expect(menu.get_by_role("link").last).to_be_in_viewport()
     expect(page.locator(".st-key-menu_current")).to_contain_text("Insights")
+    assert page.locator(".st-key-head_Forecasts").bounding_box()["y"] < tabs.bounding_box()["y"]
 
     menu.get_by_role("link", name="Events").click()
     expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Event log"])

@@ -9,11 +9,12 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from analytics.charts.clock import moment
+from analytics.charts.colors import STATUS_COLOR
 
 HEALTH_COLORS: Final = {
     "healthy": "green",
     "failing": "red",
-    "missed": "red",
+    "missed": "pink",
     "waiting for approval": "blue",
     "paused": "orange",
     "disabled": "gray",
@@ -189,6 +190,8 @@ def percent(share: float | None) -> str:
 def status_badge(status: str | None) -> str:
     """Format a status as a coloured Markdown badge."""
     label = status or "none"
+    if status_color(label) == "pink":  # Streamlit has no badge of this colour
+        return f':small[:color[{label}]{{background="{STATUS_COLOR[label]}40"}}]'
     return f":{status_color(label)}-badge[{label}]"
 
 

@@ -20,14 +20,15 @@ def header(title: str, caption: str = "") -> Iterator[None]:
     name = "".join(filter(str.isalnum, title))  # the stylesheet stacks these containers on phones
     row = st.container(horizontal=True, vertical_alignment="center", key=f"head_{name}")
     with row:
-        with st.container(width="stretch", gap=None):
-            st.markdown(f"## {plain(title)}", anchors=False)
+        with st.container(horizontal=True, key=f"heading_{name}"):
+            st.markdown(f"## {plain(title)}", anchors=False, width="content")
             if caption:
-                st.caption(plain(caption))
+                st.caption(plain(caption), width="content")
         with st.container(
             horizontal=True,
             horizontal_alignment="right",
             vertical_alignment="center",
+            width="content",
             key=f"actions_{name}",
         ):
             yield
@@ -72,12 +73,29 @@ def first_job(console: Console) -> None:
             console.go("import_wizard")
     caption = "A fictional company with 90 days of synthetic history."
     with explore, _getting_started_card("Explore the demo", caption, key="look"):
-        if st.button("Load the demo", icon=":material/science:"):
-            with st.spinner("Loading the demo company and its history"):
-                load = partial(console.client.demo.load, company=True)
-                loaded = console.attempt(load, "Demo loaded")
-            if loaded is not None:
-                st.rerun()
+        _demo_button(console)
+
+
+def offer_history(console: Console) -> None:
+    """Offer the ways to get runs at once, below the empty state of a page that analyzes them."""
+    if not console.may("execution:create"):
+        return
+    st.caption(
+        "To see results now, import the runs of your previous scheduler.", text_alignment="center"
+    )
+    with st.container(horizontal=True, horizontal_alignment="center"):
+        if st.button("Import history", icon=":material/upload:"):
+            console.go("import_history")
+        if console.may("job:create"):
+            _demo_button(console)
+
+
+def _demo_button(console: Console) -> None:
+    if st.button("Load the demo", icon=":material/science:"):
+        with st.spinner("Loading the demo company and its history"):
+            loaded = console.attempt(partial(console.client.demo.load, company=True), "Demo loaded")
+        if loaded is not None:
+            st.rerun()
 
 
 def _getting_started_card(title: str, text: str, *, key: str) -> Any:
