@@ -20,16 +20,23 @@ SUCCESS_OPACITY: Final = 0.55
 """Opacity of successful runs, reduced so that failures stand out."""
 GREY: Final = "#7C8794"
 GRID: Final = "#7C879422"
-BAND: Final = "rgba(124, 135, 148, 0.18)"
 ACCENT: Final = "#6366F1"
 FORECAST_FILL: Final = "rgba(99, 102, 241, 0.2)"
 TONES: Final = {"calm": ACCENT, "bad": STATUS_COLOR["failed"], "good": STATUS_COLOR["success"]}
 """Series colors, keyed by the tone that a report assigns to each series."""
-ANNOTATION_COLOR: Final = {"anomaly": "#C77E05", "incident": STATUS_COLOR["failed"], "edit": GREY}
+ANNOTATION_COLOR: Final = {
+    "anomaly": "#C77E05",
+    "incident": STATUS_COLOR["failed"],
+    "edit": GREY,
+    "fault": GREY,
+}
 PALETTE: Final = (
-    *(ACCENT, "#0E9AA7", "#C77E05", "#D6409F", "#1FA971"),
-    *("#3B82F6", "#E5484D", "#8B5CF6", "#A1743B", GREY),
+    *(ACCENT, "#F99101", "#11C989", "#920D6F", "#BDA8DB"),
+    *("#3345B3", "#758FFF", "#584E00", "#0E9AA7", GREY),
 )
+"""Series colors. With each kind of color blindness, the first eight differ from one another, from
+the red of failures and from the grey of the remaining groups.
+"""
 
 
 def series_colors(names: Iterable[str]) -> dict[str, str]:

@@ -7,8 +7,7 @@ from datetime import date
 from html import escape
 from typing import Any, Final
 
-from analytics.charts.clock import ChartClock
-from analytics.charts.colors import GRID, SUCCESS_OPACITY
+from analytics.charts.colors import GRID
 
 Figure = dict[str, Any]
 Json = Mapping[str, Any]
@@ -31,8 +30,6 @@ LEGEND: Final = {
 DAY_MS: Final = 86_400_000
 MAX_DAYS_WITH_DAILY_TICKS: Final = 5
 """Time spans of up to this many days get one tick per day. Plotly picks ticks for longer spans."""
-_MUTED_SERIES: Final = ("success", "usual")
-"""Series that are drawn semi-transparent, so that the others stand out."""
 
 
 def escape_for_plotly(text: str) -> str:
@@ -54,16 +51,6 @@ def layout(height: int) -> Figure:
     }
 
 
-def time_figure(traces: list[Figure], clock: ChartClock, unit: str, *, height: int) -> Figure:
-    """Build a figure whose x-axis is time."""
-    frame = layout(height)
-    frame["xaxis"]["type"] = "date"
-    for axis, title in (("xaxis", clock.title), ("yaxis", unit)):
-        if title:  # even an empty title takes up space
-            frame[axis]["title"] = {"text": title}
-    return {"data": traces, "layout": frame}
-
-
 def category_figure(traces: list[Figure], *, height: int) -> Figure:
     """Build a figure with a categorical x-axis and one combined tooltip per category."""
     frame = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
@@ -83,34 +70,6 @@ def count_axis(most: float) -> Figure:
     return {"tickformat": ",d"} | ({"dtick": 1} if most < 5 else {})
 
 
-def run_markers(
-    name: str,
-    x: list[str],
-    y: list[float],
-    *,
-    color: str,
-    ids: list[str],
-    words: list[str],
-    size: int = 6,
-) -> Figure:
-    """Build a scatter trace of selectable runs. Each marker carries its execution ID."""
-    return {
-        "type": "scatter",
-        "mode": "markers",
-        "name": name,
-        "x": x,
-        "y": y,
-        "marker": {
-            "color": color,
-            "size": size,
-            "opacity": SUCCESS_OPACITY if name in _MUTED_SERIES else 1,
-        },
-        "customdata": [[execution_id] for execution_id in ids],
-        "text": words,
-        "hovertemplate": "%{text}<extra></extra>",
-    }
-
-
 def curve(x: Iterable[str], y: Iterable[float | None], color: str) -> Figure:
     """Build a line trace without a tooltip or legend entry."""
     line = {"color": color, "width": 1.5}
@@ -127,11 +86,3 @@ def band(
         edge | {"y": list(low)},
         edge | {"y": list(high), "fill": "tonexty", "fillcolor": color},
     ]
-
-
-def rule(*, x: str | None = None, y: float | None = None, color: str) -> Figure:
-    """Build a dashed line across a chart: vertical at time `x`, or horizontal at value `y`."""
-    line: Figure = {"type": "line", "line": {"color": color, "width": 1, "dash": "dash"}}
-    if x is not None:
-        return line | {"x0": x, "x1": x, "yref": "paper", "y0": 0, "y1": 1}
-    return line | {"y0": y, "y1": y, "xref": "paper", "x0": 0, "x1": 1}

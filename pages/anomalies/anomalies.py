@@ -34,11 +34,11 @@ from app.console.table import (
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.comments import comments
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header, list_and_details
+from app.console.widgets.layout import empty_state, header, list_and_details, offer_history
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
 from pages.anomalies import feedback
-from pages.anomalies.charts import DETECTOR, detector_chart, detector_choice, hours_chart
+from pages.anomalies.charts import DETECTOR, anomaly_chart, detection_method, scored_runs
 from pages.anomalies.feedback import CHOSEN
 
 if TYPE_CHECKING:
@@ -184,6 +184,8 @@ def _empty_list(console: Console, analysis: types.AnomalyAnalysis) -> None:
             else "A job is examined once it has 8 runs, or 20 if it runs more than twice a day.",
             key="anomalies",
         )
+        if not is_complete:
+            offer_history(console)
         _await_findings(console, analysis)
         return
     empty_state(
@@ -281,23 +283,22 @@ def _show_anomaly(console: Console, identity: str) -> None:
         return
     with st.container(border=True, key="card_finding", gap="xsmall"):
         _summary(console, finding)
-        if finding["detector"] == "failing_hour" and DETECTOR not in st.query_params:
-            data = None
-            hours_chart(affected["hours"], finding.get("timezone") or "UTC")
-        else:
-            data = detector_chart(console, finding["job_id"], finding)
+        data = scored_runs(
+            console, finding["job_id"], finding["detector"], finding.get("metric", "")
+        )
+        anomaly_chart(console, finding, data)
         _affected_runs(console, finding, affected)
         _actions(console, finding)
         if members := finding.get("members"):
             _members(console, finding, members)
     if data:
-        detector_choice(data)
+        detection_method(console, data, expanded=DETECTOR in st.query_params)
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 
 def _members(console: Console, group: types.Finding, members: list[types.AnomalyMember]) -> None:
     st.caption(
-        f"The chart and runs are those of {plain(group['job_name'])}. Responses apply to all jobs."
+        f"The listed runs are those of {plain(group['job_name'])}. Responses apply to all jobs."
     )
     columns: list[Column[types.AnomalyMember]] = [
         Column("Job", lambda row: text(row["job_name"], Link("anomalies", {"finding": row["id"]}))),
@@ -435,10 +436,8 @@ def _change_state(console: Console, identity: str, action: Change, note: str) ->
 
 
 def _job(console: Console, identity: str) -> None:
-    try:
-        job = console.client.jobs.anomalies(identity, runs=1)
-    except ApiError as error:
-        show_error(error)
+    job = scored_runs(console, identity)
+    if job is None:
         return
     with st.container(horizontal=True, vertical_alignment="center"):
         st.markdown(
@@ -450,7 +449,4 @@ def _job(console: Console, identity: str) -> None:
             "Open job", icon=":material/work:", key="anomalies_job"
         ):
             console.go("job", id=job["job_id"])
-    with st.container(border=True, key="card_judged", gap="xsmall"):
-        data = detector_chart(console, job["job_id"])
-    if data:
-        detector_choice(data, expanded=True)
+    detection_method(console, job, expanded=True)

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING, Final
 import pandas as pd
 import streamlit as st
 
-from analytics.charts import figures
+from analytics.charts.model_charts import forecast_chart
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets import descriptions
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.resource_form import edit_link, status_actions
@@ -71,11 +70,10 @@ def _plan(console: Console, plan: types.CapacityPlan) -> None:
             st.metric("Peak workers", f"{plan['most']:,}")
             if plan["cost"] is not None:
                 st.metric("Cost", f"{plan['cost']:,.2f}")
-        explore(
-            figures.workers(plan["points"], console.zone),
-            key="capacity_chart",
-            alt=descriptions.workers(plan["points"], console.zone),
+        chart = forecast_chart(
+            "Workers needed", "number", plan["points"], console.zone, requested="workers"
         )
+        draw_chart(chart, key="capacity_chart")
         if plan["unlearned"]:
             st.caption(
                 f"No run history for {counted(plan['unlearned'], 'job')}. The plan assumes that "

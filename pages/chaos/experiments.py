@@ -14,13 +14,13 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.table import Column, when
 from app.console.widgets.button_keys import resource_key
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
 from app.console.widgets.resource_form import edit_link, in_chosen_namespace, status_actions
 from app.console.widgets.states import select_status
 from engine.model.faults import FAULTS
-from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
+from pages.chaos.experiment_chart import experiment_charts
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -152,11 +152,8 @@ def _report(console: Console, name: str, runs: bool) -> None:
     last, label = plain(status["notes"][-1]["text"]), LABELS.get(status["state"], status["state"])
     st.markdown(f":{STATES[status['state']]}-badge[{label}] {last}")
     if over_time["since"]:
-        explore(
-            experiment_chart(over_time, console.zone),
-            key="experiment_chart",
-            alt=describe_experiment_chart(over_time),
-        )
+        for chart in experiment_charts(over_time, console.zone):
+            draw_chart(chart, key=f"experiment_{chart.shape}", height=180)
     st.dataframe(
         pd.DataFrame([status["before"], status["during"]], index=["before", "during"]),
         alt="Run outcomes before and during the experiment",

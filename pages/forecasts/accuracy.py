@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from analytics.charts import figures
-from app.console.widgets.explore import explore
+from analytics.charts.model_charts import forecast_chart
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import percent, plain
 from app.console.widgets.layout import card
 
@@ -29,5 +29,6 @@ def past_forecasts(fetch: Callable[[], types.ForecastAccuracy], zone: str, subje
             f"The 90% interval contained {percent(result['coverage'])} of "
             f"{result['tested']:,} actual values"
         )
-        explore(figures.past_forecasts(result, zone), key=f"past_{result['kind']}", alt=summary)
+        chart = forecast_chart(summary, result["unit"], result["points"], zone, actual="actual")
+        draw_chart(chart, key=f"past_{result['kind']}")
         st.caption(plain(f"{summary}. The forecasts are {result['method']}."))

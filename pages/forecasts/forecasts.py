@@ -12,6 +12,7 @@ import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
+from analytics.charts.model_charts import calibration_chart, forecast_chart, load_chart
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
@@ -26,9 +27,9 @@ from app.console.table import (
     when,
 )
 from app.console.widgets import descriptions
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart, explore
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import card, empty_state, header, offer_history
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
@@ -139,7 +140,7 @@ def _load(console: Console) -> None:
     )
     young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
     jobs = counted(forecast["jobs"], "job") + (" in all namespaces" if console.namespace else "")
-    caption = f"{jobs}{young} · {console.shared_axis_zone_caption()}"
+    caption = f"{selected['unit']} · {jobs}{young} · {console.shared_axis_zone_caption()}"
     with card("Load forecast", caption, key="load"):
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
         if selected["points"]:
@@ -163,7 +164,7 @@ def _load_chart(measure: types.Load, zone: str, key: str) -> None:
     if not measure["points"]:
         _no_forecast_notice(measure["card"])
     if measure["points"] or measure["history"]:
-        explore(figures.load(measure, zone), key=key, alt=descriptions.load(measure, zone))
+        draw_chart(load_chart(measure, zone), key=key)
     if measure["points"] and measure["card"]:
         st.caption(_accuracy_text(measure["card"]))
 
@@ -374,15 +375,8 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
             return  # the risk comes from a streak of failures, not from a model
         numbers = console.client.models.read(risk["card"]["id"])["numbers"]
         with card("Calibration", "on runs that were not used for training", key="calibration"):
-            explore(
-                figures.reliability(numbers),
-                key="reliability",
-                alt=descriptions.reliability(numbers),
-            )
-            st.caption(
-                "Points on the dotted line are accurate predictions. Larger points represent "
-                "more runs."
-            )
+            draw_chart(calibration_chart(numbers), key="reliability")
+            st.caption("Each dot is a group of runs. Those on the line were predicted accurately.")
 
 
 def _job(console: Console, identity: str) -> None:
@@ -397,10 +391,8 @@ def _job(console: Console, identity: str) -> None:
     zone, times = console.zone_of(forecast), console.times_of(forecast)
     with card("Duration forecast", f"48 hours · {times}", key="durations"):
         if forecast["runs"] and forecast["duration_card"]:
-            explore(
-                figures.duration_forecast(forecast["runs"], zone),
-                key="durations",
-                alt=descriptions.upcoming_runs(forecast["runs"], zone),
+            draw_chart(
+                forecast_chart("Duration forecast", "ms", forecast["runs"], zone), key="durations"
             )
             st.caption(_accuracy_text(forecast["duration_card"]))
             if forecast["enabled"]:  # the table `forecasts` leaves out disabled jobs
@@ -428,6 +420,7 @@ def _models(console: Console, models: list[types.ModelCard]) -> None:
             "six hours.",
             key="models",
         )
+        offer_history(console)
         return
     shown_count = sum(model["verdict"] in ("shown", "baseline") for model in models)
     caption = f"{len(models)}, of which {shown_count} are shown · times in {console.zone}"

@@ -11,7 +11,7 @@ from operator import itemgetter
 from typing import Any
 
 from analytics.charts.clock import format_in_zone
-from analytics.charts.units import format_metric, milliseconds
+from analytics.charts.units import format_metric
 from app.console.widgets.format import percent
 from engine.core.english import counted
 
@@ -28,63 +28,6 @@ def board(board: Mapping[str, Any], span: str) -> str:
     )
 
 
-def anomaly_chart(data: Mapping[str, Any], title: str, zone: str) -> str:
-    """Describe the chart of a job's runs against an anomaly detector's expected range."""
-    unusual = [run for run in data["runs"] if run["flagged"]]
-    text = f"{data['job_name']}, {title}: {data['verdict']['words']}"
-    if unusual:
-        last = max(unusual, key=_fire_time)
-        text += (
-            f"; the last of them at {format_in_zone(_fire_time(last), zone)}, "
-            f"{_describe_measurement(last, data['unit'])}"
-        )
-    return text
-
-
-def _describe_measurement(run: Mapping[str, Any], unit: str) -> str:
-    parts = [_format_in_unit(unit, run["value"])]
-    if run["low"] is not None and run["high"] is not None:
-        parts.append(
-            f"expected {_format_in_unit(unit, run['low'])} to {_format_in_unit(unit, run['high'])}"
-        )
-    return ", ".join(parts)
-
-
-def _format_in_unit(unit: str, value: float | None) -> str:
-    if unit == "ms":
-        return milliseconds(value)
-    if value is not None and unit in ("number", "bytes"):
-        return format_metric(value, unit)
-    return "–" if value is None else f"{value:.4g} {unit}"
-
-
-def load(measure: Mapping[str, Any], zone: str) -> str:
-    """Describe the chart of past and forecast load by hour."""
-    parts = []
-    sides = (("history", "value", "past hour"), ("points", "mean", "coming hour"))
-    for name, field, hour in sides:
-        if rows := measure[name]:
-            most = max(rows, key=itemgetter(field))
-            hours = counted(len(rows), hour)
-            parts.append(f"{hours}, at most {most[field]:,.1f} at {_at(most, zone)}")
-    return f"Load in {measure['unit']}: {'; '.join(parts)}"
-
-
-def workers(points: Sequence[Mapping[str, Any]], zone: str) -> str:
-    """Describe the chart of the planned number of workers over time."""
-    most = max(points, key=itemgetter("workers"))
-    return f"Workers needed over the next day: at most {most['workers']:,}, at {_at(most, zone)}"
-
-
-def upcoming_runs(runs: Sequence[Mapping[str, Any]], zone: str) -> str:
-    """Describe the chart of the forecast durations of upcoming runs."""
-    means = [run["mean"] for run in runs]
-    between = f"{milliseconds(min(means))} to {milliseconds(max(means))}"
-    low, high = milliseconds(runs[0]["low"]), milliseconds(runs[0]["high"])
-    first = f"the next, at {_at(runs[0], zone)}, takes {low} to {high} with 90% probability"
-    return f"{counted(len(runs), 'coming run')}, expected to take {between}; {first}"
-
-
 def batch_chart(ends: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of a batch forecast, which has one bar per run."""
     last = max(ends, key=itemgetter("p50"))
@@ -95,21 +38,9 @@ def batch_chart(ends: Sequence[Mapping[str, Any]], zone: str) -> str:
     return f"{counted(len(ends), 'job')} in the batch, with one bar per run; {until}"
 
 
-def reliability(numbers: Mapping[str, Sequence[float]]) -> str:
-    """Describe a model's calibration chart: predicted against observed probabilities."""
-    predicted, observed = numbers["reliability_predicted"], numbers["reliability_observed"]
-    on = f"Calibration on {counted(int(sum(numbers['reliability_runs'])), 'run')}"
-    if not predicted:
-        return on
-    worst = max(zip(predicted, observed, strict=True), key=lambda pair: abs(pair[0] - pair[1]))
-    groups = counted(len(predicted), "group")
-    apart = f"{percent(worst[0])} predicted and {percent(worst[1])} observed"
-    return f"{on} in {groups}: the largest gap is {apart}"
-
-
 def report_chart(chart: Mapping[str, Any]) -> str:
     """Describe a chart in a report, giving the highest and last value of each series."""
-    labels = chart["labels"]
+    labels = [label[:19] if chart.get("axis") == "time" else label for label in chart["labels"]]
     parts = []
     for name, values in chart["series"].items():
         pairs = zip(values, labels, strict=True)
@@ -120,7 +51,12 @@ def report_chart(chart: Mapping[str, Any]) -> str:
             parts.append(
                 f"{name} at most {_value(most, chart['unit'])} ({peak_label}), latest {last}"
             )
-    return f"{chart['title']}, {labels[0]} to {labels[-1]}: {'; '.join(parts) or 'nothing'}"
+    for dots in chart.get("dots", ()):
+        if dots["y"]:
+            highest = _value(max(dots["y"]), chart["unit"])
+            parts.append(f"{dots['name']}: {sum(dots['counts']):,}, at most {highest}")
+    extent = f", {labels[0]} to {labels[-1]}" if labels else ""
+    return f"{chart['title']}{extent}: {'; '.join(parts) or 'nothing'}"
 
 
 def _value(value: float, unit: str) -> str:
@@ -171,11 +107,3 @@ def herd(plan: Mapping[str, Any]) -> str:
 
 def _format_minute_of_day(minute: int) -> str:
     return f"{minute // 60:02}:{minute % 60:02}"
-
-
-def _fire_time(run: Mapping[str, Any]) -> str:
-    return str(run["scheduled_time"])
-
-
-def _at(point: Mapping[str, Any], zone: str) -> str:
-    return format_in_zone(point["at"], zone)

@@ -1,90 +1,17 @@
-"""Tests that figures are valid for Plotly and use the requested time zone."""
+"""Tests that figures are valid for Plotly."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
+import msgspec
 import plotly.graph_objects as go
 import pytest
 
 from analytics.charts import figures, units
 from analytics.charts.parts import Figure
-
-SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
-"""Both are 01:30 in New York, before and after daylight saving time ends."""
-WORDS = ["2026-11-01 01:30:00 EDT", "2026-11-01 01:30:00 EST"]
-ZONE = "America/New_York"
-EXPECTED = {"mean": 2.0, "low": 1.0, "high": 3.0}
-
-
-def durations(zone: str, *times: str) -> Figure:
-    runs = [
-        {"scheduled_time": time, "status": "success", "duration_ms": 1, "execution_id": time}
-        for time in times
-    ]
-    return figures.durations(runs, zone)
-
-
-def failure_rates(zone: str, *times: str) -> Figure:
-    return figures.failure_rates(
-        [{"scheduled_time": time, "failure_rate": 0.5} for time in times], zone
-    )
-
-
-def expected_range_figure(zone: str, *at: str) -> Figure:
-    numbers = {"value": 2.0, "expected": 2.0, "low": 1.0, "high": 3.0, "flagged": False}
-    runs = [{"scheduled_time": time, "execution_id": time, **numbers} for time in at]
-    deploys = [{"version": 2, "scheduled_time": at[-1]}]
-    return figures.runs_with_expected_range({"unit": "ms", "runs": runs, "deploys": deploys}, zone)
-
-
-def forecast_figure(zone: str, *times: str) -> Figure:
-    return figures.duration_forecast([{"at": time, **EXPECTED} for time in times], zone)
-
-
-def load(zone: str, *at: str) -> Figure:
-    points = [{"at": time, **EXPECTED} for time in at]
-    return figures.load({"unit": "runs", "history": [], "points": points}, zone)
-
-
-ALL = [durations, failure_rates, expected_range_figure, forecast_figure, load]
-Draw = Callable[..., Figure]
-
-
-def marks(figure: Figure) -> list[tuple[str, str]]:
-    """Return the x value and first text line of each labelled point."""
-    return [
-        (x, text.split("<br>")[0])
-        for trace in figure["data"]
-        for x, text in zip(trace["x"], trace.get("text", ()), strict=False)
-    ]
-
-
-@pytest.mark.parametrize("draw", ALL)
-def test_plotly_accepts_every_figure(draw: Draw) -> None:
-    go.Figure(draw(ZONE, SUMMER, WINTER))  # raises on unknown properties
-
-
-@pytest.mark.parametrize("draw", ALL)
-def test_figure_uses_the_given_time_zone(draw: Draw) -> None:
-    days = ["2026-07-01T12:00:00Z", "2026-12-01T12:00:00Z"]
-    assert [x[11:16] for x, _ in marks(draw(ZONE, *days))] == ["08:00", "07:00"]
-    assert [x[11:16] for x, _ in marks(draw("UTC", *days))] == ["12:00", "12:00"]
-
-
-@pytest.mark.parametrize("draw", ALL)
-def test_repeated_dst_hour_is_drawn_as_two_hours(draw: Draw) -> None:
-    figure = draw(ZONE, SUMMER, WINTER)
-    (first, summer), (second, winter) = marks(figure)
-    assert (first[11:16], second[11:16]) == ("01:30", "02:30")
-    assert [summer, winter] == WORDS
-    assert "EDT" in figure["layout"]["xaxis"]["title"]["text"]
-
-
-def test_each_point_carries_its_execution_id() -> None:
-    (trace,) = durations("UTC", SUMMER, WINTER)["data"]
-    assert trace["customdata"] == [[SUMMER], [WINTER]]
+from analytics.charts.plot import plot
+from analytics.reports.document import Chart
 
 
 def test_batch_timeline_has_one_bar_per_run() -> None:
@@ -112,18 +39,6 @@ def test_batch_timeline_has_one_bar_per_run() -> None:
 )
 def test_duration_is_formatted_in_a_suitable_unit(nanoseconds: float, text: str) -> None:
     assert units.duration(nanoseconds) == text
-
-
-def test_durations_are_drawn_in_a_suitable_unit() -> None:
-    run = {"scheduled_time": "2026-01-01T00:00:00Z", "execution_id": "e"}
-    figure = figures.durations([run | {"status": "success", "duration_ms": 300_000}], "UTC")
-    assert figure["layout"]["yaxis"]["title"]["text"] == "min"
-    assert figure["data"][0]["y"] == [5]
-    judged = {"value": 9_000.0, "expected": 3_000.0, "low": None, "high": 6_000.0, "flagged": True}
-    data = {"unit": "ms", "runs": [judged | run], "deploys": []}
-    low, high, expected, _, unusual = figures.runs_with_expected_range(data, "UTC")["data"]
-    assert [trace["y"] for trace in (low, high, expected, unusual)] == [[None], [6], [3], [9]]
-    assert figures.runs_with_expected_range(data | {"unit": "%"}, "UTC")["data"][4]["y"] == [9_000]
 
 
 def test_best_hours_are_highlighted() -> None:
@@ -164,9 +79,7 @@ def test_crowded_minutes_are_drawn_at_their_time_of_day() -> None:
 
 def report_figure(**overrides: Any) -> Figure:
     chart = {"shape": "bars", "unit": "count", "labels": ["a"], "series": {"runs": [2.0]}}
-    figure = figures.report_chart(
-        {**chart, "tones": ["calm"] * len(overrides.get("series", "a")), **overrides}
-    )
+    figure = plot(msgspec.convert({**chart, "title": "", "tones": ["calm"], **overrides}, Chart))
     go.Figure(figure)
     return figure
 
@@ -179,9 +92,9 @@ def test_report_chart_axes_match_its_values() -> None:
         == "category"
     )
     spent = report_figure(unit="share", shape="line")
-    assert (spent["data"][0]["type"], spent["layout"]["yaxis"]["tickformat"]) == ("scatter", ".0%")
+    assert (spent["data"][0]["type"], spent["layout"]["yaxis"]["tickformat"]) == ("scatter", ".2~%")
     took = report_figure(unit="ms", series={"p95": [300_000, None]}, labels=["a", "b"])
-    assert (took["data"][0]["y"], took["layout"]["yaxis"]["title"]["text"]) == ([5, None], "min")
+    assert (took["data"][0]["y"], took["layout"]["yaxis"]["ticksuffix"]) == ([5, None], " min")
 
 
 def test_html_in_labels_is_escaped() -> None:

@@ -17,6 +17,7 @@ from app.features.forecasts.trainer_worker import train
 from app.features.reports.scheduled import ReportRecord, parameters_of
 from app.node.current_jobs import CurrentJobs
 from app.node.worker_tasks import TrainingRequest
+from engine.core.clock import DAY_US
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.models import RecordModels
@@ -47,7 +48,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
         door = node.door
         node.client.demo.load(history="40d")
         job = node.client.jobs.patch(JOB, {"timezone": ZONE})["id"]
-        door.store.apply(RecordFindings(findings=(make_finding(job_id=job),)))
+        at_us = door.clock.now_us() - 5 * DAY_US
+        finding = make_finding(job_id=job, first_us=at_us, last_us=at_us)
+        door.store.apply(RecordFindings(findings=(finding,)))
         door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
         node.wait_for_history()
         door.export()
@@ -109,7 +112,7 @@ def test_query_of_the_load_forecast_returns_the_drawn_values(node: PageNode) -> 
 def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", job=JOB, detector="lasting_change")
     traces = msgspec.json.decode(app.get("plotly_chart")[0].proto.spec)["data"]
-    points = [y for trace in traces if trace["mode"] == "markers" for y in trace["y"]]
+    points = [y for trace in traces if "usual" in trace.get("name", "") for y in trace["y"]]
     (level,) = (trace["y"] for trace in traces if trace.get("name") == "level")
     assert len(points) == len(level)
     assert min(points) < min(level) <= max(level) < max(points)
@@ -198,7 +201,7 @@ def test_past_forecasts_are_shown_with_their_coverage(
 
 def test_failures_at_one_hour_are_charted_by_hour(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", job=JOB, detector="failing_hour")
-    assert f"highest at {facts.BAD_HOUR + 9}:00" in app.get("plotly_chart")[0].proto.alt
+    assert f"% ({facts.BAD_HOUR + 9:02}:00)" in app.get("plotly_chart")[0].proto.alt
 
 
 def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:

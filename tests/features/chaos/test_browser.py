@@ -28,7 +28,7 @@ def test_experiment_is_started_observed_and_stopped(node: Node, console: str, pa
     page.get_by_role("button", name="Start experiment now").click()
     expect(page.get_by_text("running the fault took effect")).to_be_visible()
     expect(page.get_by_text("· targets of beat answer with errors, for 10m")).to_be_visible()
-    chart = page.get_by_label("before and during the experiment")
+    chart = page.get_by_label("Unsuccessful runs")
     expect(chart.first).to_be_visible()
     page.get_by_role("button", name="Stop", exact=True).click()
     expect(page.get_by_text("stopped a user stopped it")).to_be_visible()

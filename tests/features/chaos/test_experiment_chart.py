@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
+from analytics.charts.plot import plot
+from pages.chaos.experiment_chart import experiment_charts
 
 TIMELINE = {
     "since": "2026-03-01T12:00:00Z",
@@ -19,16 +20,9 @@ TIMELINE = {
 
 
 def test_points_and_faults_are_plotted_at_their_times() -> None:
-    chart = experiment_chart(TIMELINE, "Europe/Berlin")
-    late, failed, missed, _ = chart["data"]
+    chart, lateness = map(plot, experiment_charts(TIMELINE, "Europe/Berlin"))
+    (failed, missed, *_), late = chart["data"], lateness["data"][0]
     assert [time[11:19] for time in late["x"]] == ["13:00:02", "13:00:12"]
     assert (late["y"], failed["y"], missed["y"]) == ([3.0, 900.0], [0, 2], [0, 1])
     (fault,) = chart["layout"]["shapes"]
     assert (fault["x0"][11:19], fault["x1"][11:19]) == ("13:00:10", "13:00:16")
-
-
-def test_chart_has_a_text_description() -> None:
-    assert describe_experiment_chart(TIMELINE) == (
-        "7 runs before and during the experiment, 2 failed, 1 missed, 0 skipped; "
-        "the latest began 900 ms late"
-    )

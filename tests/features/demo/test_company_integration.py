@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Any
 
+import orjson
 import pytest
 
 from app.console.navigation import find_pages
@@ -57,6 +58,47 @@ def keys_of(block: Any) -> Iterator[str]:
         if hasattr(child, "children"):
             yield getattr(child.proto, "id", "")
             yield from keys_of(child)
+
+
+def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> None:
+    wait_for(
+        lambda: get(node, "findings?type=failures&state=resolved")["total"] >= 3, what="outages"
+    )
+    listed = (get(node, f"findings?limit=200&grouped={grouped}") for grouped in ("true", "false"))
+    for anomaly in {one["id"]: one for page in listed for one in page["findings"]}.values():
+        app = console.open("anomalies.anomalies", finding=anomaly["id"])
+        figure = orjson.loads(app.get("plotly_chart")[0].proto.spec)
+        drawn = [one for one in figure["data"] if "customdata" in one and "yaxis" not in one]
+        points = [
+            (y, x)
+            for one in drawn
+            for x, y in zip(one["x"], one["y"], strict=True)
+            if y is not None
+        ]
+        if anomaly["detector"] == "failing_hour":
+            assert anomaly["evidence"].startswith(max(points)[1])
+            continue
+        mark, *shapes = figure["layout"]["shapes"]
+        since, until = map(in_utc, figure["layout"]["xaxis"]["range"])
+        start, end = in_utc(mark["x0"]), in_utc(mark["x1"])
+        assert (
+            since
+            < start
+            <= in_utc(anomaly["first_at"])
+            <= in_utc(anomaly["last_at"])
+            <= end
+            <= until
+        )
+        near = (until - since) / 8  # a value is drawn in the middle of its interval
+        values = [y for y, x in points if start - near <= in_utc(x) <= end + near]
+        assert values, anomaly
+        if not (anomaly["members"] or anomaly["unit"] == "jobs" or anomaly["signal"] == "cadence"):
+            (expected,) = (shape for shape in shapes if shape.get("name") == "expected")
+            assert any(not expected["y0"] <= y <= expected["y1"] for y in values), anomaly
+
+
+def in_utc(text: str) -> datetime:
+    return datetime.fromisoformat(text.removesuffix("Z"))
 
 
 @pytest.mark.parametrize("tab", TABS)
