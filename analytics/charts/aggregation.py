@@ -90,8 +90,10 @@ class Aggregator:
         is_total, span_s = self._measure.statistic == "total", (end - start).total_seconds()
         has_dots = not (is_total or self._measure.is_tally)
         runs_per_group = self.count // max(1, len(self.groups))
+        least = 16 if has_dots else 48  # without dots, long intervals would hide a short outage
         step_s = time_step(
-            span_s, INTERVALS_MAX if is_total else min(INTERVALS_MAX, max(16, runs_per_group // 5))
+            span_s,
+            INTERVALS_MAX if is_total else min(INTERVALS_MAX, max(least, runs_per_group // 5)),
         )
         step = timedelta(seconds=step_s)
         first = start - (start - _MONDAY) % step
