@@ -9,8 +9,10 @@ import typer
 from engine.core.errors import InvalidDocument
 
 
-def as_rfc3339(text: str) -> str:
+def as_rfc3339(text: str, day_zone: str | None = None) -> str:
     """Convert a human-friendly time to RFC 3339. An empty string stays empty.
+
+    A day without a time starts in `day_zone`, if that is given.
 
     Raises:
         InvalidDocument: the text is not a valid time.
@@ -19,9 +21,11 @@ def as_rfc3339(text: str) -> str:
         return ""
     # Slow to import, and most commands are given no time.
     from engine.core.clock import SystemClock, rfc3339
-    from engine.timing.moments import parse_moment
+    from engine.timing.moments import is_day, parse_moment
+    from engine.timing.zones import find_zone
 
-    return rfc3339(parse_moment(text, None, SystemClock().now_us())) or ""
+    zone = find_zone(day_zone).name if day_zone and is_day(text) else None
+    return rfc3339(parse_moment(text, zone, SystemClock().now_us())) or ""
 
 
 def parse_time_argument(text: str) -> str:
@@ -42,3 +46,5 @@ TIME: Final[dict[str, Any]] = {"parser": parse_time_argument, "metavar": "TIME"}
 
 For example: `typer.Option("--from", help="...", **TIME)`.
 """
+TIME_AS_TYPED: Final = TIME | {"parser": lambda text: parse_time_argument(text) and text}
+"""Like `TIME`, but only validates the time, for a command that converts it itself."""

@@ -120,6 +120,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.report and (spec.report.channel or "/" in spec.report.kind):
         requirements.append((5, "a report that is sent to a channel, or made of saved queries"))
+    if spec.report and spec.report.period:
+        requirements.append((6, "a report on a calendar period"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
     if (spec.has_expressions or spec.is_workflow) and b"run.work_id" in msgspec.json.encode(spec):

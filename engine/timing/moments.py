@@ -87,6 +87,16 @@ def parse_moment(
     raise InvalidDocument([Problem(field, reason, HINT)])
 
 
+def is_day(text: str) -> bool:
+    """Return whether a text names a day, without a time or a time zone.
+
+    >>> is_day("2026-11-30"), is_day("yesterday"), is_day("30 Nov 00:00"), is_day("now")
+    (True, True, False, False)
+    """
+    match = _ABSOLUTE.fullmatch(" ".join(text.split()))
+    return bool(match and match[0] and not (match["hour"] or match["zone"]))
+
+
 class _Contradiction(ValueError):
     """Raised when the parts of a written time contradict each other."""
 

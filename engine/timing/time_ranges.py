@@ -100,6 +100,12 @@ def start_of(moment: datetime, unit: str) -> datetime:
     return _calendar_unit(moment, unit, 0)[0]
 
 
+def previous_period(name: str, now: datetime) -> tuple[datetime, datetime]:
+    """Return the start and the end, in UTC, of a period such as `previous-month`."""
+    start, end = _calendar_unit(now, name.removeprefix("previous-"), 1)
+    return start.astimezone(UTC), end.astimezone(UTC)
+
+
 def _latest_date(now: datetime, month: int, day: int, year: str | None) -> datetime:
     """Return a date in the given year, or else the latest such date that is not in the future."""
     if year is None or not year.isdigit():

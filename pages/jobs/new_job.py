@@ -18,6 +18,11 @@ from pages.jobs.job_defaults import NEW_JOB
 from pages.jobs.natural_language import described_job
 
 _NAME_MAX: Final = 128
+_REPORT_SCHEDULES: Final = {
+    "previous-month": "0 7 1 * *",
+    "previous-quarter": "0 7 1 1,4,7,10 *",
+    "previous-year": "0 7 1 1 *",
+}
 _COPY_SUFFIX: Final = "-copy"
 _UNIQUE_OPTIONS: Final = {"heartbeat": "key", "workflow": "source"}
 """The target options that belong to one job: its ping URL, and a text that contains its name."""
@@ -43,7 +48,7 @@ def requested_report() -> dict[str, Any]:
 
 
 def new_job_document(report: Mapping[str, Any], console: Console) -> dict[str, Any]:
-    """Return the initial document of a new job. A report job runs every Monday morning."""
+    """Return the initial document of a new job."""
     new = deepcopy(NEW_JOB) | {
         "namespace": console.default_namespace_for("job:create"),
         "timezone": console.zone,
@@ -62,7 +67,7 @@ def new_job_document(report: Mapping[str, Any], console: Console) -> dict[str, A
 def _report_fields(report: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "name": f"{report['kind'].rpartition('/')[2]}-report",
-        "schedule": "0 7 * * MON",
+        "schedule": _REPORT_SCHEDULES.get(report.get("span", ""), "0 7 * * MON"),
         "dispatch": {"type": "report", "report": dict(report)},
     }
 

@@ -115,7 +115,8 @@ def _report(
             "Period",
             ordered.get("span", "7d"),
             **draft.field("report_span"),
-            help="How far back from its scheduled time the report covers, such as 7d or 24h.",
+            help="A duration before the scheduled time, such as 7d, or else previous-week, "
+            "previous-month, previous-quarter or previous-year.",
         )
         show_field_error(draft, "dispatch.report.span")
     with row[2]:

@@ -1,7 +1,8 @@
 """The time range of a page: its one control, and its form in the URL.
 
-`since` is a duration before now such as `24h`, the current `week`, `month` or `year`, `all`, or a
-time. `until` is a time, and is left out for a range that follows the current time.
+`since` is a duration before now such as `24h`, the current `week`, `month` or `year`, a period such
+as `previous-month`, `all`, or a time. `until` is a time, and is left out for a range that follows
+the current time.
 """
 
 from __future__ import annotations
@@ -21,8 +22,9 @@ from app.console.widgets.moments import HELP
 from engine.core.clock import SystemClock, from_datetime, rfc3339, to_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.timing.moments import parse_moment
-from engine.timing.time_ranges import start_of
+from engine.model.jobs.job import PREVIOUS_PERIODS
+from engine.timing.moments import is_day, parse_moment
+from engine.timing.time_ranges import previous_period, start_of
 
 SINCE: Final = "since"
 UNTIL: Final = "until"
@@ -38,6 +40,7 @@ PRESETS: Final = {
     "week": "This week",
     "month": "This month",
     "year": "This year",
+    **{name: name.replace("-", " ").capitalize() for name in PREVIOUS_PERIODS},
     ALL_TIME: "All time",
 }
 CALENDAR_PRESETS: Final = ("week", "month", "year")
@@ -85,6 +88,8 @@ class TimeRange:
         """
         end = _parse_time(until or "now", zone)
         start, preset = None, "" if until else since
+        if since in PREVIOUS_PERIODS:
+            return cls(*previous_period(since, end.astimezone(ZoneInfo(zone))), preset, zone=zone)
         if since in CALENDAR_PRESETS:
             start = start_of(end.astimezone(ZoneInfo(zone)), since).astimezone(UTC)
         elif since != ALL_TIME:
@@ -118,7 +123,7 @@ class TimeRange:
     @property
     def is_rolling(self) -> bool:
         """Whether the range is a duration before now, so that its start moves too."""
-        return self.preset not in ("", ALL_TIME, *CALENDAR_PRESETS)
+        return self.preset not in ("", ALL_TIME, *CALENDAR_PRESETS, *PREVIOUS_PERIODS)
 
     @property
     def length(self) -> timedelta:
@@ -146,7 +151,16 @@ class TimeRange:
     def params(self) -> dict[str, str]:
         """The URL parameters that open this range on any page."""
         since = self.preset or self.since or ALL_TIME
-        return {SINCE: since} | ({UNTIL: self.until} if self.until else {})
+        return {SINCE: since} | ({UNTIL: self.until} if self.until and not self.preset else {})
+
+    @property
+    def recurring_span(self) -> str:
+        """The `span` of a scheduled report that covers a period like this one each time."""
+        for name in PREVIOUS_PERIODS:
+            ends = previous_period(name, self.end.astimezone(ZoneInfo(self.zone)))
+            if ends == (self.start, self.end) or name == f"previous-{self.preset}":
+                return name
+        return f"{max(round(self.length / timedelta(days=1)), 1)}d"
 
     def current(self) -> TimeRange:
         """Return the range as of now, for a fragment that is redrawn without its page."""
@@ -175,7 +189,7 @@ def time_range_control(
         console: the context of the current page run.
         default: the preset that applies if the URL has no range.
         all_time: whether the page can show a range without a start.
-        presets: the keys of `PRESETS` to offer.
+        presets: the keys of `PRESETS` to offer, besides the previous calendar periods.
     """
     since, until = _range_in_url()
     try:
@@ -188,7 +202,7 @@ def time_range_control(
     with st.popover(label, icon=":material/date_range:", key=_MENU, on_change="rerun"):
         left, custom = st.columns([2, 3])
         menu = left.container(gap=None)
-        for preset in [*presets, ALL_TIME] if all_time else presets:
+        for preset in (*presets, *PREVIOUS_PERIODS, *([ALL_TIME] if all_time else [])):
             menu.button(PRESETS[preset], type="tertiary", on_click=_choose, args=({SINCE: preset},))
         with custom:
             _custom_range(chosen, console.zone, all_time=all_time)
@@ -239,11 +253,14 @@ def _choose(params: dict[str, str]) -> None:
 def _custom_range(chosen: TimeRange, zone: str, *, all_time: bool) -> None:
     """Show fields for both ends. Typed times are stored in UTC, so that a link is exact."""
     name = f"time_range_{chosen.params}"
-    ends = {"From": None if chosen.preset else chosen.since, "To": chosen.until}
+    ends = {"From": None if chosen.preset and chosen.is_live else chosen.since, "To": chosen.until}
 
     def apply() -> None:
         since, until = (st.session_state[f"{name}_{label}"].strip() for label in ends)
         try:
+            if is_day(until):  # the range includes that day
+                last = _parse_time(until, zone).astimezone(ZoneInfo(zone)).date()
+                until = str(last + timedelta(days=1))
             _choose(_parse(since or ALL_TIME, until, zone, all_time=all_time).params)
         except InvalidDocument as error:
             st.session_state[f"{name}_error"] = error.problems[0].reason

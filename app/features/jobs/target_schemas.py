@@ -93,7 +93,7 @@ class ReportToWrite(ResponseModel):
     kind: str
     """Type of report, such as weekly. GET /api/v1/reports lists the types."""
     span: NotRequired[Annotated[str, Field(default="7d")]]
-    """Length of the period that the report covers."""
+    """The period: a duration, or previous-week, -month, -quarter or -year."""
     namespace: NotRequired[Annotated[str, Field(default="")]]
     """Report only on jobs in this namespace."""
     job: NotRequired[Annotated[str, Field(default="")]]

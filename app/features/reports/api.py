@@ -23,7 +23,7 @@ from app.api.deps import (
 from app.api.envelope import errors
 from app.api.job_lookup import find_job
 from app.api.paging import decode_cursor, encode_cursor
-from app.api.problems import Reply, answer, fetched, invalid, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.reports.definitions import (
     WEEK_US,
@@ -46,7 +46,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written
 from engine.history.retention.window import window_notice
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import PREVIOUS_PERIODS, Document
 from engine.timing.zones import find_zone
 
 router = ApiRouter(
@@ -69,6 +69,7 @@ PARAMETERS: Final = {
         "For csv and parquet, the single table to return. By default, all tables are "
         "returned in a zip file."
     ),
+    "period": f"A calendar period instead of `from` and `to`: {', '.join(PREVIOUS_PERIODS)}.",
 }
 SANDBOX_HEADERS: Final = {
     "Content-Security-Policy": "sandbox; default-src 'none'; style-src 'unsafe-inline'"
@@ -136,6 +137,7 @@ async def write_report(
     job: Annotated[str | None, Query(description=PARAMETERS["job"])] = None,
     slo: Annotated[float, Query(description=PARAMETERS["slo"])] = SLO_DEFAULT,
     table: Annotated[str | None, Query(description=PARAMETERS["table"])] = None,
+    period: Annotated[str | None, Query(description=PARAMETERS["period"])] = None,
 ) -> Reply[ReportDocument]:
     """Generate a report from this node's run history, which lags by a few seconds at most.
 
@@ -151,10 +153,13 @@ async def write_report(
             "use a value above 0 and below 1, such as 0.99",
         )
     _check_zone(zone)
+    if period and (since or until or period not in PREVIOUS_PERIODS):
+        hint = f"use one of {', '.join(PREVIOUS_PERIODS)}, without from and to"
+        raise invalid("period", "is unknown, or is combined with from or to", hint)
     until_us = instant(until, "to") if until else _whole_second(services.clock.now_us())
     since_us = instant(since, "from") if since else until_us - WEEK_US
     if not (since or until):
-        since_us, until_us = default_period(definition, format, until_us, WEEK_US, zone)
+        since_us, until_us = default_period(definition, format, until_us, period or WEEK_US, zone)
     if not 0 < until_us - since_us <= limits.REPORT_RANGE.maximum:
         raise invalid(
             "from", "must be before to, and at most a year before it", "use a period of up to 366d"
@@ -224,9 +229,16 @@ async def _render_report(
     table: str | None,
 ) -> Reply[ReportDocument]:
     services = services_of(request)
+    readable = services.access.namespaces_with("execution:read")
+    if parameters.namespace and parameters.namespace not in readable:
+        raise Refusal("FORBIDDEN", "you may not read the runs of this report's namespace")
     await wait_for_export(request)
     generator = ReportGenerator(services, parameters, form)
     report = await run_in_threadpool(generator.generate, kind, definition)
+    is_scheduled = parameters.upto is not None
+    if is_scheduled and not (parameters.namespace or parameters.job or readable.is_everywhere):
+        summary = f"{report.summary} This copy covers only the namespaces that you may read."
+        report = msgspec.structs.replace(report, summary=summary)
     if form == "json":
         return answer(msgspec.to_builtins(report) | {"queries": generator.queries})
     rendered = await run_in_threadpool(services.context.get(reporter).draw, report, form, table)

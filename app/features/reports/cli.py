@@ -14,7 +14,7 @@ from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import OutputFile, RunsInNamespace, RunsOfJob
 from app.cli.output import write
 from app.cli.session import connected, print_notice
-from app.cli.times import TIME
+from app.cli.times import TIME_AS_TYPED, as_rfc3339
 from app.features.reports.downloads import generate_report, written_report
 from app.sdk.chronos_client.pages import Pages
 
@@ -46,7 +46,7 @@ def export(
         typer.Option(
             "--from",
             help="Start of the report period. Defaults to seven days before --to.",
-            **TIME,
+            **TIME_AS_TYPED,
         ),
     ] = None,
     until: Annotated[
@@ -55,11 +55,14 @@ def export(
             "--to",
             help="End of the report period. Defaults to now, or to midnight for weekly as html, "
             "pdf or xlsx.",
-            **TIME,
+            **TIME_AS_TYPED,
         ),
     ] = None,
     output: OutputFile = None,
-    zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
+    zone: Annotated[
+        str,
+        typer.Option(help="Time zone in which days start and end, also those in --from and --to."),
+    ] = "UTC",
     namespace: RunsInNamespace = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only runs with this tag, given as key:value or key.")
@@ -71,20 +74,26 @@ def export(
     table: Annotated[
         str | None, typer.Option(help="For csv and parquet, the single table to export.")
     ] = None,
+    period: Annotated[
+        str | None,
+        typer.Option(help="previous-week, previous-month, previous-quarter or previous-year."),
+    ] = None,
 ) -> None:
     """Generate a report on the run history."""
-    params = {
-        "from": since,
-        "to": until,
-        "zone": zone,
-        "namespace": namespace,
-        "tag": tag,
-        "job": job,
-        "slo": slo,
-        "table": table,
-    }
+    day_zone = None if _is_default(context, "zone") else zone
     form = _format_of(context, form, output)
     with connected(context) as client:
+        params = {
+            "from": as_rfc3339(since or "", day_zone),
+            "to": as_rfc3339(until or "", day_zone),
+            "period": period,
+            "zone": zone,
+            "namespace": namespace,
+            "tag": tag,
+            "job": job,
+            "slo": slo,
+            "table": table,
+        }
         data = generate_report(client, report, params, form)
     if form == "json":
         data = json.dumps(json.loads(data)["data"], indent=2).encode() + b"\n"
@@ -137,9 +146,13 @@ def get(
 
 def _format_of(context: typer.Context, form: str, output: Path | None) -> str:
     """Return the format that `--format` or else the file's extension selects."""
-    source = context.get_parameter_source("form")
     extension = output.suffix.removeprefix(".").lower() if output else ""
-    return extension if extension in FORMATS and source and source.name == "DEFAULT" else form
+    return extension if extension in FORMATS and _is_default(context, "form") else form
+
+
+def _is_default(context: typer.Context, option: str) -> bool:
+    source = context.get_parameter_source(option)
+    return source is not None and source.name == "DEFAULT"
 
 
 def _write_output(data: bytes, output: Path | None) -> None:

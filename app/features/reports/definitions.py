@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
+from zoneinfo import ZoneInfo
 
 from analytics.reports.parameters import READER_FORMS, whole_days_before
 from analytics.reports.registry import kinds
@@ -17,7 +18,7 @@ from app.features.sql.saved_queries import (
     title_of,
 )
 from app.formats.definitions import read_yaml
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, from_datetime, to_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
@@ -25,6 +26,7 @@ from engine.model.kinds import ValidatedResource
 from engine.model.kinds.report import ReportPart, ReportSpec
 from engine.model.resource import Resource
 from engine.state.view import View
+from engine.timing.time_ranges import previous_period
 
 KIND: Final = "report"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
@@ -88,18 +90,22 @@ def find_definition(view: View, ref: str) -> Definition | None:
 
 
 def default_period(
-    definition: Definition | None, form: str, at_us: Instant, span_us: int, zone: str
+    definition: Definition | None, form: str, at_us: Instant, span: int | str, zone: str
 ) -> tuple[Instant, Instant]:
     """Return the start and the end of a report that covers a span of time before an instant.
 
+    `span` is in microseconds, or names a calendar period such as `previous-month`.
     With `whole_days`, weeks end at midnight. A built-in report does so only in the formats that
     people read, because programs have always received the runs up to that instant.
     """
+    if isinstance(span, str):
+        start, end = previous_period(span, to_datetime(at_us).astimezone(ZoneInfo(zone)))
+        return from_datetime(start), from_datetime(end)
     is_built_in = definition and not definition.resources
     is_for_program = is_built_in and form not in READER_FORMS
-    if definition and definition.whole_days and span_us % WEEK_US == 0 and not is_for_program:
-        return whole_days_before(at_us, span_us // DAY_US, zone)
-    return at_us - span_us, at_us
+    if definition and definition.whole_days and span % WEEK_US == 0 and not is_for_program:
+        return whole_days_before(at_us, span // DAY_US, zone)
+    return at_us - span, at_us
 
 
 def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> None:

@@ -83,7 +83,9 @@ def parameters_of(
 ) -> ReportParameters:
     """Return the period and the filters of a job's report for a fire time."""
     form = order.format if order.channel else "json"
-    since_us, until_us = default_period(definition, form, fire_us, order.span_us, zone)
+    since_us, until_us = default_period(
+        definition, form, fire_us, order.period or order.span_us, zone
+    )
     return ReportParameters(
         since_us=since_us,
         until_us=until_us,

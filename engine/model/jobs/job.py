@@ -167,12 +167,15 @@ class Webhook(Value, frozen=True, kw_only=True):
     whole_response: bool | None = None
 
 
+PREVIOUS_PERIODS: Final = ("previous-week", "previous-month", "previous-quarter", "previous-year")
+
+
 class ReportOrder(Value, frozen=True, kw_only=True):
     """The settings of a report job: the kind of report, and the runs that it covers.
 
     The report covers the `span_us` microseconds before the fire time, measured in the job's time
-    zone. Empty filters match all runs, and the tag value "" matches any value. `format` is that
-    of the file that is sent to `channel`.
+    zone, unless `period` is one of `PREVIOUS_PERIODS`. Empty filters match all runs, and the tag
+    value "" matches any value. `format` is that of the file that is sent to `channel`.
     """
 
     kind: str
@@ -184,6 +187,7 @@ class ReportOrder(Value, frozen=True, kw_only=True):
     channel: str = ""
     format: str = "pdf"
     only_if_rows: bool = False
+    period: str = ""
 
     @property
     def scope(self) -> str:

@@ -23,6 +23,7 @@ from engine.model.credentials.references import SECRETS
 from engine.model.jobs.cloudevent import validate_event_attributes
 from engine.model.jobs.job import (
     HEARTBEAT,
+    PREVIOUS_PERIODS,
     Acceptance,
     Document,
     Job,
@@ -146,9 +147,17 @@ def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
         reader.add_problem(
             "tags", f"are longer than {TAGS_BYTES_MAX} bytes", "filter by fewer tags"
         )
+    span, span_us, period = str(reader.take("span")), built_in.span_us, ""
+    if span in PREVIOUS_PERIODS:
+        period = span
+    elif span.startswith(("previous", "last")):
+        reader.add_problem("span", f"{shown(span)} is not a period", one_of(span, PREVIOUS_PERIODS))
+    else:
+        span_us = reader.duration("span", span_us, low=SPAN_US_MIN, high=SPAN_US_MAX)
     order = ReportOrder(
         kind=kind,
-        span_us=reader.duration("span", built_in.span_us, low=SPAN_US_MIN, high=SPAN_US_MAX),
+        span_us=span_us,
+        period=period,
         namespace=reader.text("namespace", most=128),
         job=reader.text("job", most=300),
         tags=tags,
@@ -394,7 +403,7 @@ def report_document(order: ReportOrder) -> Document:
     filters = {"namespace": order.namespace, "job": order.job, "tags": dict(order.tags)}
     return {
         "kind": order.kind,
-        "span": format_duration(order.span_us),
+        "span": order.period or format_duration(order.span_us),
         **{name: value for name, value in filters.items() if value},
         "slo": order.slo,
         **_delivery(order),
