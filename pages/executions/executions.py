@@ -6,9 +6,10 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.format import plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import header
-from app.console.widgets.run_filter import IDS, RunFilter, open_in_sql
+from app.console.widgets.run_filter import IDS, NAMESPACE, TAGS, RunFilter, open_in_sql
 from app.console.widgets.time_range import ALL_TIME, time_range_control
 from engine.core.english import counted
 from pages.executions.run_table import OPEN, STATUSES, run_table
@@ -41,16 +42,18 @@ def render(console: Console) -> None:
         job = job_choice(
             console, key="executions_job", bind="query-params", placeholder="Any", width=240
         )
-        ids = st.query_params.get(IDS, "")
-        runs = RunFilter(period, job=job, status=status or "", search=search, ids=ids)
-        if ids:
-            label = f"Only {counted(ids.count(',') + 1, 'run')}"
-            st.button(label, icon=":material/close:", on_click=_show_all_runs)
+        ids, tags, namespace = (st.query_params.get(name, "") for name in (IDS, TAGS, NAMESPACE))
+        runs = RunFilter(period, job, status or "", search, ids=ids, tags=tags, namespace=namespace)
+        linked = {IDS: ids and counted(ids.count(",") + 1, "run"), TAGS: tags, NAMESPACE: namespace}
+        for name in filter(linked.get, linked):
+            st.button(
+                f"Only {plain(linked[name])}",
+                icon=":material/close:",
+                key=f"clear_{name}",
+                on_click=st.query_params.pop,
+                args=(name, None),
+            )
         st.space("stretch")
         if status not in OPEN:  # the history has only finished runs
             open_in_sql(console, runs.sql(console))
     run_table(console, runs)
-
-
-def _show_all_runs() -> None:
-    st.query_params.pop(IDS, None)

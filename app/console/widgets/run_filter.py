@@ -11,12 +11,15 @@ import streamlit as st
 from analytics.charts.parts import Json
 from app.console.session import Console
 from app.console.widgets.time_range import TimeRange
-from engine.model.parameter import quote_literal
+from engine.model.jobs.tags import split_tag
+from engine.model.parameter import quote_literal, tag_condition
 from engine.model.runs.outcome import FAILED_OUTPUT_SQL
 
 OUTCOMES: Final = ("failed", "missed")
 """The values of `RunFilter.status` that select by outcome, as every figure counts them."""
 IDS: Final = "executions_ids"
+TAGS: Final = "executions_tags"
+NAMESPACE: Final = "executions_namespace"
 RUN_COLUMNS: Final = "id, job, status, scheduled_time, completed_at, duration_ms, error"
 STARTED: Final = "coalesce(started_at, scheduled_time)"
 BY_FIRST_COLUMN: Final = "GROUP BY 1\nORDER BY 1"
@@ -33,6 +36,8 @@ class RunFilter:
         search: words in the job's name, the error or the output of a failed run.
         sort: the order of the Runs page, such as "-duration".
         ids: the IDs of certain runs, separated by commas.
+        tags: the tags that a run's job must have had, separated by ", ".
+        namespace: replaces the sidebar's namespace.
         where: further conditions. Like the next two attributes, it applies only to the SQL.
         times: the expressions that are compared with the start and the end of the period.
         with_steps: whether the inline steps of workflows are included in any case.
@@ -44,6 +49,8 @@ class RunFilter:
     search: str = ""
     sort: str = ""
     ids: str = ""
+    tags: str = ""
+    namespace: str = ""
     where: tuple[str, ...] = ()
     times: tuple[str, str] = ("completed_at", "completed_at")
     with_steps: bool = False
@@ -61,6 +68,7 @@ class RunFilter:
             "job_id": self.job or None,
             "namespace": self._namespace(console) or None,
             "ids": self.ids or None,
+            "tag": self.tags.split(", ") if self.tags else None,
             "steps": self.has_steps,
             "since": self.period.since,
             "until": self.period.until,
@@ -74,6 +82,8 @@ class RunFilter:
             "executions_status": self.status,
             "executions_q": self.search,
             IDS: self.ids,
+            TAGS: self.tags,
+            NAMESPACE: self.namespace,
             "sort": self.sort,
         }
         return {name: value for name, value in named.items() if value} | self.period.params
@@ -94,6 +104,7 @@ class RunFilter:
         }
         conditions = [
             *(f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value),
+            *(tag_condition(*split_tag(tag)) for tag in self.tags.split(", ") if tag),
             *self.where,
         ]
         conditions += map(_search_condition, self.search.lower().split())
@@ -110,7 +121,7 @@ class RunFilter:
         return "\n".join(filter(None, clauses))
 
     def _namespace(self, console: Console) -> str:
-        return "" if self.job else console.namespace
+        return "" if self.job else self.namespace or console.namespace
 
 
 def _search_condition(word: str) -> str:

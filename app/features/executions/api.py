@@ -19,6 +19,7 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     instant,
+    parse_tag_filters,
     services_of,
     timeout_us,
 )
@@ -138,6 +139,10 @@ async def list_executions(
         RunSort | None,
         Query(description="The order of finished runs. A minus sign means descending."),
     ] = None,
+    tag: Annotated[
+        list[str] | None,
+        Query(description="Only runs whose job had all these tags, as `key:value` or `key`."),
+    ] = None,
 ) -> Reply[Executions]:
     """List runs, newest first. Open runs come before finished ones."""
     services = services_of(request)
@@ -150,6 +155,7 @@ async def list_executions(
         until_us=instant(until, "until") if until else None,
         words=(q or "").lower().split(),
         ids=None if ids is None else ids.split(","),
+        tags=parse_tag_filters(tag or []),
         outcome=outcome,
         with_steps=steps,
         sort=sort,

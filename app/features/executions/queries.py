@@ -24,6 +24,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.tags import has_tag
 from engine.model.runs.execution import Execution, Status
 from engine.model.workflows.workflow import is_step
 
@@ -87,6 +88,7 @@ async def page_of_runs(
     offset: int = 0,
     words: Sequence[str] = (),
     ids: Sequence[str] | None = None,
+    tags: Sequence[tuple[str, str | None]] = (),
     outcome: str | None = None,
     with_steps: bool = True,
     sort: str | None = None,
@@ -121,6 +123,8 @@ async def page_of_runs(
         runs = [run for run in runs if run.requested_us < until_us]
     if namespace is not None or words:
         runs = [run for run in runs if _matches(run, view.job(run.job_id), namespace, words)]
+    for tag in tags:
+        runs = [run for run in runs if (job := view.sent_by(run)) and has_tag(job.spec.tags, tag)]
     total_open = len(runs)
     query_history = partial(
         services.queries.executions,
@@ -131,6 +135,7 @@ async def page_of_runs(
         until_us=until_us,
         words=words,
         ids=ids,
+        tags=tags,
         outcome=outcome,
         with_steps=with_steps,
         sort=sort,

@@ -30,6 +30,7 @@ from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
+from engine.model.parameter import tag_condition
 from engine.model.runs.outcome import FAILED_OUTPUT_SQL
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
 from engine.model.runs.reason import Reason
@@ -93,6 +94,7 @@ class Queries:
         since_us: Instant | None = None,
         until_us: Instant | None = None,
         words: Sequence[str] = (),
+        tags: Sequence[tuple[str, str | None]] = (),
         outcome: str | None = None,
         with_steps: bool = True,
         sort: str | None = None,
@@ -121,7 +123,7 @@ class Queries:
         Raises:
             InvalidDocument: the cursor is not valid.
         """
-        conditions, values = ["true"], list[Any]()
+        conditions, values = ["true", *(tag_condition(*tag) for tag in tags)], list[Any]()
         for column, value in (
             ("job_id", job_id),
             ("namespace", namespace),
