@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import Any, Final, Literal, TypeAlias
 
 import msgspec
 from msgspec.structs import replace
@@ -17,6 +17,7 @@ Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "ex
 """
 Shape: TypeAlias = Literal["bars", "line", "area", "points", "grouped_bars", "heatmap"]
 Axis: TypeAlias = Literal["category", "number", "time"]
+GRID_COLUMNS: Final = 12
 
 
 class Column(msgspec.Struct, frozen=True):
@@ -112,15 +113,15 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         return self.colors or tuple(TONES[tone] for tone in self.tones)
 
-    def positions(self) -> list[float]:
-        """Return the position of each label on the x axis, in any unit."""
+    def positions(self, labels: Sequence[str]) -> list[float]:
+        """Return the positions of labels on the x axis. Those of times are in seconds."""
         if self.axis == "time":
-            moments = map(datetime.fromisoformat, self.labels)
+            moments = map(datetime.fromisoformat, labels)
             return [moment.replace(tzinfo=UTC).timestamp() for moment in moments]
         if self.axis == "number":
-            return [*map(float, self.labels)]
+            return [*map(float, labels)]
         indexes = {label: index for index, label in enumerate(dict.fromkeys(self.labels))}
-        return [indexes[label] for label in self.labels]
+        return [indexes[label] for label in labels]
 
     def short_labels(self) -> list[str]:
         """Return the labels, without the parts of times that are zero in all of them."""
@@ -142,6 +143,28 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
     note: str = ""
 
 
+class Tile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The size and the origin of a dashboard's section.
+
+    Attributes:
+        part: the index of its part in the report's definition.
+        width: how many of the `GRID_COLUMNS` it spans.
+        height: the height of each of its charts, in pixels.
+        view: the view that it draws, if any, which has `runs` runs.
+        has_failed: whether the section's text is an error.
+    """
+
+    part: int
+    width: int
+    height: int
+    view: dict[str, Any] | None = None
+    runs: int = 0
+    has_failed: bool = False
+
+
+FULL_WIDTH: Final = Tile(part=-1, width=GRID_COLUMNS, height=260)
+
+
 class Section(msgspec.Struct, frozen=True, kw_only=True):
     """A titled section of a report, with text, charts, tables and preformatted code.
 
@@ -154,6 +177,12 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     tables: tuple[Table, ...] = ()
     code: str = ""
     leading: bool = False
+    tile: Tile | msgspec.UnsetType = msgspec.UNSET
+
+    @property
+    def layout(self) -> Tile:
+        """The section's tile, or else the default size."""
+        return self.tile or FULL_WIDTH
 
     def joined(self, other: Section) -> Section:
         """Return this section, continued by the content of another."""
@@ -191,6 +220,17 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     def in_reading_order(self) -> Report:
         """Return the report with its leading sections first."""
         return replace(self, sections=tuple(sorted(self.sections, key=lambda s: not s.leading)))
+
+    def grid(self) -> list[list[int]]:
+        """Return the indexes of the sections in each row of the grid, in reading order."""
+        rows, free = list[list[int]](), 0
+        for index, section in sorted(enumerate(self.sections), key=lambda s: not s[1].leading):
+            if section.layout.width > free:
+                rows.append([])
+                free = GRID_COLUMNS
+            rows[-1].append(index)
+            free -= section.layout.width
+        return rows
 
     def excerpt(self, rows_max: int) -> Report:
         """Return the summary, the figures, and the start of the first table that has rows."""

@@ -6,13 +6,11 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import orjson
-import pandas as pd
 import streamlit as st
 
-from analytics.charts.units import format_cell, report_scope
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
@@ -24,25 +22,25 @@ from app.console.table import (
     text,
     when,
 )
-from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header
+from app.console.widgets.pin import query_tile
 from app.console.widgets.resource_form import (
     ResourceForm,
     edit_link,
     is_form_open,
     new_resource_button,
 )
-from app.console.widgets.run_filter import RunFilter, links_row, open_in_sql
+from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import DAY_PRESETS, TimeRange, time_range_control
 from app.features.reports.downloads import generate_report, written_report
 from engine.core.clock import SECOND_US, SystemClock, to_datetime
-from engine.core.english import counted
+from pages.reports.report_view import ReportView
+from pages.reports.tile_editor import TileEditor
 
-if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
-
-PAGE = Page("Reports", ":material/summarize:", 0, "Reports", kinds=("report",))
+PAGE = Page(
+    "Reports", ":material/summarize:", 0, "Reports", kinds=("report",), keywords="dashboards"
+)
 FORMS = {
     "html": ("HTML", "html", "text/html"),
     "pdf": ("PDF", "pdf", "application/pdf"),
@@ -55,8 +53,8 @@ CREATE, SCHEDULED = "Create", "Scheduled"
 FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
 """The URL parameter and value with which earlier releases opened the Scheduled tab."""
 CHOSEN = "report_written"
-NUMBER_FORMATS = {"number": "%.1f", "ms": "%.2f", "money": "dollar"}
-CREATED = "report_created"
+DASHBOARD = "dashboard"
+"""The URL parameter that selects a report by its name."""
 BUTTONS_MAX = 6
 """More reports than this are offered in a list."""
 LIVE_US = 60 * SECOND_US
@@ -64,7 +62,8 @@ LIVE_US = 60 * SECOND_US
 
 def render(console: Console) -> None:
     with header("Reports"):
-        console.link("Create a report from an SQL query", "sql")
+        console.link("Pin a chart", "explore")
+        console.link("Pin an SQL result", "sql")
         new_resource_button(console, "report", "New report", _report_form)
     if st.query_params.pop(FORMER_TAB, None) == FORMER_SCHEDULED:
         st.session_state[TAB] = SCHEDULED
@@ -81,17 +80,22 @@ def _report_form(form: ResourceForm) -> None:
     """Ask for a new report's name and queries."""
     form.show({"name": {}, "title": {}, "namespace": {}}, required=("name",))
     namespace = form.typed("namespace", form.console.default_namespace_for("query:update"))
-    titles = {
-        query["name"]: f"{query['title']} ({query['name']})"
+    offered = {
+        query["name"]: query
         for query in form.console.client.queries.list()["queries"]
         if query["built_in"] or query["namespace"] == namespace
     }
-    queries = st.multiselect("Saved queries, in order", [*titles], format_func=titles.__getitem__)
+    queries = st.multiselect(
+        "Saved queries, in order",
+        [*offered],
+        format_func=lambda name: f"{offered[name]['title']} ({name})",
+    )
     if form.submit_button("Create"):
         if not queries:
             form.reject(("", "Choose at least one saved query."))
-        saved = form.save({**form.values(), "queries": queries})
-        st.session_state[CREATED] = f"{saved['namespace']}/{saved['name']}"
+        tiles = [query_tile(offered[name]) for name in queries]
+        saved = form.save({**form.values(), "queries": tiles})
+        st.query_params[DASHBOARD] = f"{saved['namespace']}/{saved['name']}"
         form.close()
 
 
@@ -106,14 +110,15 @@ def _on_demand_report(console: Console) -> None:
         "key": "report",
         "bind": "query-params",
     }
-    if (created := st.session_state.pop(CREATED, None)) in kinds:
-        st.session_state["report"] = created
+    if (linked := st.query_params.pop(DASHBOARD, None)) in kinds:
+        st.session_state["report"] = linked
     top = st.container(horizontal=True, horizontal_alignment="distribute")
     if len(names) > BUTTONS_MAX:
         kind = top.selectbox("Report", names, width=420, **options)
     else:
         kind = top.segmented_control("Report", names, default="weekly", required=True, **options)
-    st.caption(plain(kinds[kind]["explanation"]))
+    if explanation := kinds[kind]["explanation"]:
+        st.caption(plain(explanation))
     params, period = _parameters(console, kind)
     if top.button("Schedule report", icon=":material/schedule:"):
         chosen = {
@@ -123,11 +128,12 @@ def _on_demand_report(console: Console) -> None:
         console.go(
             "editor",
             writes=kind,
-            writes_span=f"{max(round(period.length / timedelta(days=1)), 1)}d",
+            writes_span=period.recurring_span,
             **{k: v for k, v in chosen.items() if v},
         )
     if "/" in kind:
-        edit_link(console, "report", kind)
+        with top:
+            edit_link(console, "report", kind)
     is_live = st.session_state.get("report_live", False) and not is_form_open()
     st.fragment(_dashboard, run_every=LIVE_US / SECOND_US if is_live else None)(
         console, kind, params, period
@@ -138,16 +144,38 @@ def _dashboard(console: Console, kind: str, params: dict[str, Any], period: Time
     """Show a report. The last days of the weekly report end at midnight, unless it is live."""
     period = period.current()
     now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
-    until = now if period.is_live else period.end  # whole minutes, so that the cache applies
+    # The period ends with this minute, so that it has the latest runs and the cache applies.
+    until = now + timedelta(minutes=1) if period.is_live else period.end
     since = until - period.length if period.is_rolling else period.end - period.length
     is_days = period.is_rolling and period.length.days
-    if kind == "weekly" and is_days and not st.session_state.get("report_live"):
+    omits_today = kind == "weekly" and is_days and not st.session_state.get("report_live")
+    if omits_today:
         first, last = (day - timedelta(days=1) for day in period.days)
         whole = TimeRange.of_days(first, last, console.zone)
         since, until = whole.end - whole.length, whole.end
     params = params | {"from": since.isoformat(), "to": until.isoformat()}
     fetch = partial(generate_report, console.client, kind, params)
-    _report(console, (kind, params, now), fetch)
+    notice = st.container()
+    editor = TileEditor(console, kind) if "/" in kind else None
+    runs = _report(console, (kind, params, now, editor and editor.version), fetch, editor)
+    if (
+        runs
+        and not console.client.request(
+            "GET", "/api/v1/executions", runs.query(console) | {"limit": 1}
+        )["total"]
+    ):
+        with notice.container(border=True, horizontal=True, vertical_alignment="center"):
+            st.markdown(
+                "This period has no runs." + (" It ends at midnight." if omits_today else "")
+            )
+            if omits_today and st.button(
+                "Include today",
+                type="primary",
+                on_click=st.session_state.update,
+                kwargs={"report_live": True},
+            ):
+                st.rerun()
+            console.link("Import history", "import_wizard")
 
 
 def _scheduled_reports(console: Console) -> None:
@@ -205,8 +233,13 @@ def _scheduled_reports(console: Console) -> None:
     _report(console, report["execution_id"], fetch)
 
 
-def _report(console: Console, request: object, fetch: Callable[[str], bytes]) -> None:
-    """Show a report and its downloads. It is cached by request, because it runs several queries."""
+def _report(
+    console: Console,
+    request: object,
+    fetch: Callable[[str], bytes],
+    editor: TileEditor | None = None,
+) -> RunFilter | None:
+    """Show a report and its downloads, and return its runs. It is cached by request."""
     cache_key = console.client.url, request
     cached_key, document = st.session_state.get("report_cache", (None, None))
     if cached_key != cache_key:
@@ -215,10 +248,12 @@ def _report(console: Console, request: object, fetch: Callable[[str], bytes]) ->
                 document = orjson.loads(fetch("json"))["data"]
         except ApiError as error:
             show_error(error)
-            return
+            return None
         st.session_state["report_cache"] = cache_key, document
     _downloads(f"chronos-{document['kind'].replace('/', '-')}", fetch)
-    _preview(console, document)
+    view = ReportView(console, document, editor)
+    view.show()
+    return view.runs
 
 
 def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], TimeRange]:
@@ -261,73 +296,3 @@ def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
                 icon=":material/download:",
                 key=f"report_{form}",
             )
-
-
-def _preview(console: Console, document: types.ReportDocument) -> None:
-    period = document["since"], document["until"], document["zone"]
-    runs = RunFilter(TimeRange.parse(*period), job=document["filters"].get("job", ""))
-    with card(document["title"], "", key="report"):
-        st.caption(plain(report_scope(*period, document["filters"])))
-        st.markdown(plain(document["summary"]))
-        columns = st.columns(len(document["figures"])) if document["figures"] else []
-        for column, figure in zip(columns, document["figures"], strict=True):
-            with column:
-                st.metric(
-                    plain(figure["title"]), plain(format_cell(figure["value"], figure["unit"]))
-                )
-                st.caption(plain(figure["note"]))
-        with links_row():
-            console.link("Show runs", "executions", **runs.params)
-            _query_links(console, document, None)
-    sections = sorted(document["sections"], key=lambda section: not section.get("leading"))
-    for number, section in enumerate(sections):
-        with card(section["title"], "", key=f"report_section_{number}"):
-            for text in section["prose"]:
-                st.markdown(plain(text))
-            for index, chart in enumerate(section["charts"]):
-                if chart["labels"]:
-                    st.caption(plain(chart["title"]))
-                    explore_days(console, chart, runs, key=f"report_chart_{number}_{index}")
-            for table in section["tables"]:
-                _table(table, section["title"])
-            with links_row():
-                _query_links(console, document, section["title"])
-
-
-def _query_links(console: Console, document: types.ReportDocument, section: str | None) -> None:
-    """Link to the queries of a section, or to those of the figures if it is None."""
-    queries = [query for query in document.get("queries", []) if query["section"] == section]
-    for query in queries:
-        label = f"Open {plain(query['title'])} in SQL" if len(queries) > 1 else "Open in SQL"
-        open_in_sql(console, query["sql"], query["parameters"], label)
-
-
-def _table(table: dict[str, Any], heading: str) -> None:
-    if table["title"] != heading:
-        st.caption(plain(table["title"]))
-    if not table["rows"]:
-        st.caption("None in this period.")
-        return
-    looks: dict[str, Any] = {}
-    for column in table["columns"]:
-        title, unit = column["title"], column["unit"]
-        if unit == "share":
-            looks[column["name"]] = st.column_config.NumberColumn(title, format="percent")
-        elif unit in NUMBER_FORMATS:
-            named = f"{title} (s)" if unit == "ms" else title
-            looks[column["name"]] = st.column_config.NumberColumn(
-                named, format=NUMBER_FORMATS[unit]
-            )
-        else:
-            looks[column["name"]] = st.column_config.Column(title)
-    frame = pd.DataFrame(table["rows"], columns=[column["name"] for column in table["columns"]])
-    for name in (column["name"] for column in table["columns"] if column["unit"] == "ms"):
-        frame[name] = frame[name].astype(float) / 1000
-    st.dataframe(
-        frame,
-        placeholder="-",
-        key=f"report_table_{table['name']}",
-        hide_index=True,
-        column_config=looks,
-        alt=f"{table['title']}, {counted(len(frame), 'row')}",
-    )

@@ -40,16 +40,17 @@ class ChartAssets(NamedTuple):
     """Notice that is shown if scripts cannot run."""
 
 
-def chart_html(chart: Chart) -> str:
+def chart_html(chart: Chart, height: int) -> str:
     """Return the HTML for one chart: its title and a container with the figure's data."""
-    figure = plot(chart)
+    figure = plot(chart, height)
     figure["layout"]["modebar"] = _BUTTONS
     figure["config"] = CONFIG | _STANDALONE_CONFIG
     # Escape "<" so that no text in the data can close the script element.
     data = msgspec.json.encode(figure).decode().replace("<", "\\u003c")
+    note = f'<p class="meta">{escape(chart.note)}</p>' if chart.note else ""
     return (
         f"<figure><figcaption>{escape(chart.title)}</figcaption>"
-        f'<div class="chart"><script type="application/json">{data}</script></div></figure>'
+        f'<div class="chart"><script type="application/json">{data}</script></div>{note}</figure>'
     )
 
 

@@ -15,6 +15,7 @@ POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data: bl
 
 The report's own scripts are allowed by hash. Data and blob images are needed to save a chart.
 """
+UNWRAPPED_CHARS_MAX: Final = 40
 STYLE: Final = """
 :root{color-scheme:light dark;--bg:#fff;--soft:#f4f6fa;--text:#111827;--grey:#5b6678;
 --line:#e2e6ee}
@@ -31,14 +32,20 @@ padding:14px 16px}.figure b{display:block;font-size:24px;font-variant-numeric:ta
 .figure span{color:var(--grey);font-size:13px}.wide{overflow-x:auto}
 table{border-collapse:collapse;width:100%;font-size:13px}th{text-align:left;color:var(--grey);
 font-weight:600;border-bottom:1px solid var(--line);padding:6px 12px 6px 0;vertical-align:bottom}
-td{border-bottom:1px solid var(--line);padding:6px 12px 6px 0;overflow-wrap:anywhere}
+td{border-bottom:1px solid var(--line);padding:6px 12px 6px 0;white-space:nowrap}
+td.long{white-space:normal;overflow-wrap:anywhere;min-width:16em}
 .n{text-align:right;font-variant-numeric:tabular-nums;white-space:nowrap}
+.grid{display:grid;grid-template-columns:repeat(12,minmax(0,1fr));gap:0 16px}
+section{grid-column:span var(--width,12)}.tile{border:1px solid var(--line);border-radius:10px;
+padding:14px 16px;margin-top:16px;overflow-wrap:anywhere}.tile h2{font-size:16px;margin:0}
+.tile figcaption{margin-top:0;font-weight:400}.wide{overflow-wrap:normal}
+@media screen{.tile .wide{max-height:var(--height)}}
 pre{white-space:pre-wrap}
 figure{margin:0}.chart text{fill:var(--grey)!important;font-family:inherit!important}
 .main-svg{background:none!important}.chart .bg{fill:none!important}
 .hoverlayer text{fill:var(--text)!important}
 .chart .hoverlayer .bg{fill:var(--soft)!important;stroke:var(--line)!important}
-@media(max-width:700px){.figures{grid-template-columns:1fr 1fr}}
+@media(max-width:700px){.figures{grid-template-columns:1fr 1fr}.grid{display:block}}
 @media print{:root{--bg:#fff;--soft:#fff;--text:#000;--grey:#444;--line:#ccc}
 main{max-width:none;padding:0}h2,h3,figcaption{break-after:avoid}tr,figure,.figure{break-inside:avoid}
 thead{display:table-header-group}.modebar{display:none}}
@@ -59,8 +66,9 @@ def html(report: Report) -> bytes:
         f'<p class="lead">{escape(report.summary)}</p>',
         drawn.without,
         f'<div class="figures">{"".join(map(_figure, report.figures))}</div>',
+        '<div class="grid">',
         *(_section(section, empty_table_text(report)) for section in report.sections),
-        f"</main>{drawn.scripts}</body></html>",
+        f"</div></main>{drawn.scripts}</body></html>",
     ]
     return "".join(parts).encode(errors="replace")
 
@@ -75,10 +83,14 @@ def _figure(figure: Figure) -> str:
 
 def _section(section: Section, empty_text: str) -> str:
     prose = "".join(f"<p>{escape(text)}</p>" for text in section.prose)
-    charts = "".join(chart_html(chart) for chart in section.charts if chart.labels)
+    charts = "".join(
+        chart_html(chart, section.layout.height) for chart in section.charts if chart.labels
+    )
     tables = "".join(_table(table, empty_text) for table in section.tables)
     code = f"<pre>{escape(section.code)}</pre>" if section.code else ""
-    return f"<section><h2>{escape(section.title)}</h2>{prose}{charts}{tables}{code}</section>"
+    size = f"--width:{section.layout.width};--height:{section.layout.height}px"
+    tile = f' class="tile" style="{size}"' if section.tile else ""
+    return f"<section{tile}><h2>{escape(section.title)}</h2>{prose}{charts}{tables}{code}</section>"
 
 
 def _table(table: Table, empty_text: str) -> str:
@@ -93,7 +105,7 @@ def _table(table: Table, empty_text: str) -> str:
     body = "".join(
         "<tr>"
         + "".join(
-            f"<td{css_class}>{escape(format_cell(cell, column.unit))}</td>"
+            _cell(format_cell(cell, column.unit), css_class)
             for css_class, column, cell in zip(looks, table.columns, row, strict=True)
         )
         + "</tr>"
@@ -102,3 +114,9 @@ def _table(table: Table, empty_text: str) -> str:
     frame = f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
     region = f'tabindex="0" role="region" aria-label="{escape(table.title)}"'
     return f'{title}<div class="wide" {region}>{frame}</div>'
+
+
+def _cell(text: str, css_class: str) -> str:
+    """Only long texts wrap, so that names stay whole."""
+    css_class = ' class="long"' if len(text) > UNWRAPPED_CHARS_MAX else css_class
+    return f"<td{css_class}>{escape(text)}</td>"

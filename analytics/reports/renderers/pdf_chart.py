@@ -4,149 +4,261 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
-from math import floor, log10
 from typing import Final, Literal
 
-from reportlab.graphics.shapes import Circle, Drawing, Group, Line, Polygon, PolyLine, Rect, String
+from reportlab.graphics.shapes import Circle, Drawing, Group, Line, Polygon, PolyLine, String
 from reportlab.lib import colors
 from reportlab.pdfbase.pdfmetrics import stringWidth
 
-from analytics.charts.units import format_cell
+from analytics.charts.colors import ANNOTATION_COLOR, STATUS_COLOR
+from analytics.charts.plot import CELL_SIZE, MARKERS_MAX, SHADED_MAX
 from analytics.reports.document import Chart
 from analytics.reports.renderers.pdf_text import REGULAR, font_runs
+from analytics.reports.renderers.ticks import DAY_S, time_ticks, value_ticks
 
 GREY: Final = colors.HexColor("#5b6678")
 RULE: Final = colors.HexColor("#e2e6ee")
 FONT_SIZE: Final = 6.5
-PLOT_HEIGHT: Final = 130.0
 LINE_HEIGHT: Final = 11.0
 LABEL_LENGTH_MAX: Final = 32
 BAR_WIDTH_MAX: Final = 24.0
-MARKERS_MAX: Final = 60
-"""Lines with up to this many points get markers, so that a single point is visible."""
 SLANT_DEGREES: Final = 30
 
 Point = tuple[float, float]
+Range = tuple[float, float]
+Ticks = dict[float, str]
 
 
-def chart_drawing(chart: Chart, width: float) -> Drawing:
-    """Draw a chart that has at least one label. `width` is in points."""
-    spans = _spans(chart)
-    ticks = _ticks([end for series in spans for span in series.values() for end in span])
-    tick_labels = [format_cell(tick, chart.unit) for tick in ticks]
-    labels = [_shortened(label) for label in chart.short_labels()]
-    widest = max(map(_text_width, labels))
-    is_slanted = chart.axis == "category" and (widest + 6) * len(set(labels)) > width - 40
-    left = max(max(map(_text_width, tick_labels)) + 8, widest * (0.8 if is_slanted else 0.5))
-    bottom = 14 + (widest / 2 if is_slanted else 0)
-    xs, step = _x_coordinates(chart.positions(), left, width - (0 if is_slanted else widest / 2))
-
-    def y_of(value: float) -> float:
-        return bottom + (value - ticks[0]) / (ticks[-1] - ticks[0]) * PLOT_HEIGHT
-
-    drawing = Drawing(width, bottom + PLOT_HEIGHT + 8)
-    for tick, text in zip(ticks, tick_labels, strict=True):
-        drawing.add(Line(left, y_of(tick), width, y_of(tick), strokeColor=RULE, strokeWidth=0.5))
-        drawing.add(_text(left - 4, y_of(tick) - 2, text, "end"))
-    free_from = 0.0
-    for x, label in sorted(zip(xs, labels, strict=True)):
-        if x >= free_from:
-            free_from = x + (14 if is_slanted else widest + 6)
-            group = Group(_text(0, 0, label, "end" if is_slanted else "middle"))
-            group.translate(x, bottom - 10)
-            group.rotate(SLANT_DEGREES if is_slanted else 0)
-            drawing.add(group)
-    for color, series in zip(chart.series_colors(), spans, strict=True):
-        bases = [(xs[index], y_of(base)) for index, (base, _) in series.items()]
-        tops = [(xs[index], y_of(top)) for index, (_, top) in series.items()]
-        _draw_series(drawing, chart, color, bases, tops, min(step * 0.7, BAR_WIDTH_MAX))
-    if len(chart.series) > 1:
-        _add_legend(drawing, chart, left)
-    return drawing
+def chart_drawing(chart: Chart, width: float, height: float) -> Drawing:
+    """Draw a chart that has at least one label. Its width and its plot's height are in points."""
+    plot = _Plot(chart, width, height)
+    if chart.shape == "heatmap":
+        plot.draw_cells()
+    else:
+        plot.draw_annotations()
+        plot.draw_runs()
+        plot.draw_series()
+    plot.draw_legend()
+    return plot.drawing
 
 
-def _spans(chart: Chart) -> list[dict[int, tuple[float, float]]]:
+class _Plot:
+    """A drawing with the axes of a chart, to which its layers are added."""
+
+    def __init__(self, chart: Chart, width: float, height: float):
+        self._chart, self._spans = chart, _spans(chart)
+        self._legend: dict[str, colors.Color] = {}
+        positions = [at + chart.step_s / 2 for at in chart.positions(chart.labels)]
+        gap = chart.step_s or min((b - a for a, b in pairwise(sorted({*positions}))), default=1.0)
+        x_ticks, self._x_ends = _x_axis(chart, positions, gap)
+        y_ticks, self._y_ends = _y_axis(chart, self._spans)
+        widest = max(map(_text_width, x_ticks.values()), default=0)
+        has_names = chart.axis == "category" and chart.shape != "heatmap"
+        is_slanted = has_names and (widest + 6) * len(x_ticks) > width - 40
+        self._left = max(
+            max(map(_text_width, y_ticks.values())) + 8, widest * (0.85 if is_slanted else 0.5)
+        )
+        self._right = width - (0 if is_slanted else widest / 2)
+        self._bottom = (
+            14 + (widest / 2 if is_slanted else 0) + (LINE_HEIGHT if chart.x_title else 0)
+        )
+        self._top = self._bottom + max(height, (FONT_SIZE + 1) * len(y_ticks))
+        self._xs, self._step = [*map(self._x, positions)], max(self._x(gap) - self._x(0), 0.7)
+        self.drawing = Drawing(width, self._top + 10)
+        self._draw_axes(x_ticks, y_ticks, 14 if is_slanted else widest + 6, is_slanted=is_slanted)
+
+    def _x(self, position: float) -> float:
+        low, high = self._x_ends
+        return self._left + (position - low) / (high - low or 1) * (self._right - self._left)
+
+    def _y(self, value: float) -> float:
+        low, high = self._y_ends
+        return self._bottom + (value - low) / (high - low) * (self._top - self._bottom)
+
+    def _draw_axes(
+        self, x_ticks: Ticks, y_ticks: Ticks, spacing: float, *, is_slanted: bool
+    ) -> None:
+        for y, text in zip(map(self._y, y_ticks), y_ticks.values(), strict=True):
+            self.drawing.add(_text(self._left - 4, y - 2, text, "end"))
+            if self._chart.shape != "heatmap":
+                self.drawing.add(
+                    Line(self._left, y, self._right, y, strokeColor=RULE, strokeWidth=0.5)
+                )
+        free_from = 0.0
+        for x, label in zip(map(self._x, x_ticks), x_ticks.values(), strict=True):
+            if x >= free_from:
+                free_from = x + spacing
+                group = _text(0, 0, label, "end" if is_slanted else "middle")
+                group.translate(x, self._bottom - 10)
+                group.rotate(SLANT_DEGREES if is_slanted else 0)
+                self.drawing.add(group)
+        self.drawing.add(_text((self._left + self._right) / 2, 3, self._chart.x_title, "middle"))
+
+    def _fill(self, outline: Sequence[Point], color: colors.Color) -> None:
+        self.drawing.add(Polygon(_flat(outline), fillColor=color, strokeColor=None))
+
+    def _box(self, x: float, width: float, base: float, top: float, color: colors.Color) -> None:
+        """Draw a rectangle that is large enough to be seen."""
+        right, top = x + max(width, 0.5), top if abs(top - base) > 0.5 else base + 0.5
+        self._fill([(x, base), (right, base), (right, top), (x, top)], color)
+
+    def draw_cells(self) -> None:
+        """Draw a heatmap. Its legend is the color scale."""
+        chart, width = self._chart, self._step * CELL_SIZE
+        values = [0, *(value or 0 for row in chart.series.values() for value in row)]
+        ticks = value_ticks(min(values), max(values), chart.unit)
+
+        def shade(value: float) -> colors.Color:
+            share = (value - min(ticks)) / (max(ticks) - min(ticks))
+            return _color(chart.series_colors()[0], min(0.14 + 0.86 * share, 1))
+
+        self._legend = {text: shade(tick) for tick, text in ticks.items()}
+        for row, cells in enumerate(chart.series.values()):
+            ends = self._y(row - CELL_SIZE / 2), self._y(row + CELL_SIZE / 2)
+            for x, value in zip(self._xs, cells, strict=True):
+                self._box(
+                    x - width / 2,
+                    width,
+                    *ends,
+                    colors.whitesmoke if value is None else shade(value),
+                )
+
+    def draw_annotations(self) -> None:
+        """Mark events above the plot, and shade their periods and expected ranges."""
+        for event in self._chart.annotations:
+            start, end = map(self._x, self._chart.positions((event.start, event.end)))
+            color = self._legend[event.kind] = _color(ANNOTATION_COLOR[event.kind])
+            self._fill(
+                [(start, self._top + 2), (start - 2, self._top + 6), (start + 2, self._top + 6)],
+                color,
+            )
+            if len(self._chart.annotations) <= SHADED_MAX:
+                self._box(
+                    start,
+                    end - start,
+                    self._bottom,
+                    self._top,
+                    _color(ANNOTATION_COLOR[event.kind], 0.1),
+                )
+            if event.low is not None and event.high is not None:
+                color = self._legend["expected"] = _color(STATUS_COLOR["success"], 0.3)
+                self._box(start, end - start, self._y(event.low), self._y(event.high), color)
+
+    def draw_runs(self) -> None:
+        """Draw the bands and the dots. Failed runs are larger and opaque."""
+        for depth, band in enumerate(self._chart.bands, 1):
+            edges = zip([*self._xs, *self._xs[::-1]], [*band.low, *band.high[::-1]], strict=True)
+            if outline := [(x, self._y(value)) for x, value in edges if value is not None]:
+                self._fill(outline, _color(band.color, 0.16))
+                self._legend[band.name] = _color(band.color, 1 - 0.84**depth)  # they overlap
+        for dots in self._chart.dots:
+            radius, opacity = (1.4, 1.0) if dots.color == STATUS_COLOR["failed"] else (0.9, 0.55)
+            color = self._legend[dots.name] = _color(dots.color, opacity)
+            for x, y in zip(self._chart.positions(dots.x), dots.y, strict=True):
+                self.drawing.add(
+                    Circle(self._x(x), self._y(y), radius, fillColor=color, strokeColor=None)
+                )
+
+    def draw_series(self) -> None:
+        """Draw the bars, areas, lines or points."""
+        chart, is_grouped = self._chart, self._chart.shape == "grouped_bars"
+        slots = len(chart.series) if is_grouped else 1
+        width = self._step * 0.92 if chart.edges else min(self._step * 0.7 / slots, BAR_WIDTH_MAX)
+        for slot, (name, hex_color) in enumerate(
+            zip(chart.series, chart.series_colors(), strict=True)
+        ):
+            is_faint, spans = name in chart.faint, self._spans[slot]
+            color = self._legend[name] = _color(hex_color, 0.5 if is_faint else 1)
+            bases = [(self._xs[index], self._y(base)) for index, (base, _) in spans.items()]
+            tops = [(self._xs[index], self._y(top)) for index, (_, top) in spans.items()]
+            if is_grouped or (chart.shape == "bars" and not is_faint):
+                for (x, base), (_, top) in zip(bases, tops, strict=True):
+                    if top != base:
+                        self._box(x + (slot % slots - slots / 2) * width, width, base, top, color)
+                continue
+            if chart.shape == "area":
+                self._fill([*tops, *reversed(bases)], _color(hex_color, 0.45))
+            if chart.shape != "points" and len(tops) > 1:
+                self.drawing.add(
+                    PolyLine(
+                        _flat(tops),
+                        strokeColor=color,
+                        strokeWidth=1.2,
+                        strokeLineJoin=1,
+                        strokeDashArray=[2, 2] if is_faint else None,
+                    )
+                )
+            if chart.shape == "points" or (len(tops) <= MARKERS_MAX and not chart.dots):
+                for x, y in tops:
+                    self.drawing.add(Circle(x, y, 1.5, fillColor=color, strokeColor=None))
+
+    def draw_legend(self) -> None:
+        """Name the layers above the plot if there are several, and make the drawing taller."""
+        if len(self._legend) < 2:
+            return
+        entries, x, row = [], 0.0, 0
+        for name, color in zip(map(_shortened, self._legend), self._legend.values(), strict=True):
+            if x + 9 + _text_width(name) > self.drawing.width:
+                x, row = 0, row + 1
+            entries.append((x, row, name, color))
+            x += 17 + _text_width(name)
+        self.drawing.height += (row + 1) * LINE_HEIGHT
+        for x, row, name, color in entries:
+            y = self.drawing.height - (row + 1) * LINE_HEIGHT + 2
+            self._box(x, 6, y, y + 6, color)
+            self.drawing.add(_text(x + 9, y + 0.5, name, "start"))
+
+
+def _spans(chart: Chart) -> list[dict[int, Range]]:
     """Return, for each series, the values at which its marks begin and end, by label index."""
     stacks: dict[tuple[int, bool], float] = {}
     result = []
-    for values in chart.series.values():
+    for name, values in chart.series.items():
         spans = {}
+        own = stacks if chart.shape in ("bars", "area") and name not in chart.faint else {}
         for index, value in enumerate(values):
-            if value is None and chart.shape != "area":
-                continue
-            stack = index, chart.shape == "bars" and (value or 0) < 0
-            base = stacks.get(stack, 0.0) if chart.shape in ("bars", "area") else 0.0
-            stacks[stack] = base + (value or 0)
-            spans[index] = base, stacks[stack]
+            if value is not None or chart.shape == "area":
+                stack = index, chart.shape == "bars" and (value or 0) < 0
+                base = own.get(stack, 0.0)
+                own[stack] = base + (value or 0)
+                spans[index] = base, own[stack]
         result.append(spans)
     return result
 
 
-def _ticks(values: Sequence[float]) -> list[float]:
-    """Return round values for the y axis that cover zero and all values.
-
-    >>> _ticks([3, 17]), _ticks([-4, 4])
-    ([0, 5, 10, 15, 20], [-4, -2, 0, 2, 4])
-    """
-    low, high = min([0, *values]), max([0, *values])
-    high = high if high > low else 1
-    rough = (high - low) / 4
-    power = 10 ** floor(log10(rough))
-    step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
-    return [index * step for index in range(floor(low / step), -floor(-high / step) + 1)]
-
-
-def _x_coordinates(
-    positions: Sequence[float], left: float, right: float
-) -> tuple[list[float], float]:
-    """Scale positions to the plot. Also return the smallest distance between two of them."""
-    distinct = sorted(set(positions))
-    gap = min((b - a for a, b in pairwise(distinct)), default=1.0)
-    scale = (right - left) / (distinct[-1] - distinct[0] + gap)
-    return [left + (at - distinct[0] + gap / 2) * scale for at in positions], max(gap * scale, 0.7)
+def _x_axis(chart: Chart, positions: Sequence[float], gap: float) -> tuple[Ticks, Range]:
+    """Return the ticks and the ends of the x axis. `gap` is the least distance of two labels."""
+    shown = [*positions, *chart.positions([*chart.x_range, *(x for d in chart.dots for x in d.x)])]
+    low, high = min(shown), max(shown)
+    if chart.axis == "category" or low == high:
+        labels = map(_shortened, chart.short_labels())
+        return dict(zip(positions, labels, strict=True)), (low - gap / 2, high + gap / 2)
+    if chart.axis == "time":
+        ticks = time_ticks(low, high, DAY_S if gap >= DAY_S else 1)
+    else:
+        ticks = value_ticks(low, high, chart.x_unit)
+    margin = gap / 2 if chart.shape in ("bars", "grouped_bars") else 0
+    shown += [*ticks, min(positions) - margin, max(positions) + margin]
+    return ticks, (min(shown), max(shown))
 
 
-def _draw_series(
-    drawing: Drawing,
-    chart: Chart,
-    hex_color: str,
-    bases: Sequence[Point],
-    tops: Sequence[Point],
-    bar_width: float,
-) -> None:
-    color = colors.HexColor(hex_color)
-    if chart.shape == "bars":
-        for (x, base), (_, top) in zip(bases, tops, strict=True):
-            if top != base:  # a bar of zero height would be drawn as a line
-                bar = Rect(x - bar_width / 2, min(base, top), bar_width, abs(top - base))
-                bar.fillColor, bar.strokeColor = color, None
-                drawing.add(bar)
-        return
-    if chart.shape == "area":
-        outline = _flat([*tops, *reversed(bases)])
-        drawing.add(Polygon(outline, fillColor=color, fillOpacity=0.45, strokeColor=None))
-    if chart.shape != "points" and len(tops) > 1:
-        drawing.add(PolyLine(_flat(tops), strokeColor=color, strokeWidth=1.2))
-    if chart.shape == "points" or len(tops) <= MARKERS_MAX:
-        for x, y in tops:
-            drawing.add(Circle(x, y, 1.5, fillColor=color, strokeColor=None))
+def _y_axis(chart: Chart, spans: list[dict[int, Range]]) -> tuple[Ticks, Range]:
+    """Return the ticks of the y axis, and its values at the bottom and at the top."""
+    if chart.shape == "heatmap":
+        return dict(enumerate(map(_shortened, chart.series))), (len(chart.series) - 0.5, -0.5)
+    layers: list[Sequence[float | None]] = [
+        *(span for series in spans for span in series.values()),
+        *(band.low + band.high for band in chart.bands),
+        *(dots.y for dots in chart.dots),
+        *((event.low, event.high) for event in chart.annotations),
+    ]
+    values = [0, *(value or 0 for layer in layers for value in layer)]
+    ticks = value_ticks(min(values), max(values), chart.unit)
+    return ticks, (min(ticks), max(ticks))
 
 
-def _add_legend(drawing: Drawing, chart: Chart, left: float) -> None:
-    """Name the series above the plot, and make the drawing taller to fit them."""
-    entries, x, row = [], left, 0
-    for name, color in zip(map(_shortened, chart.series), chart.series_colors(), strict=True):
-        if x + 10 + _text_width(name) > drawing.width:
-            x, row = left, row + 1
-        entries.append((x, row, name, color))
-        x += 22 + _text_width(name)
-    drawing.height += (row + 1) * LINE_HEIGHT
-    for x, row, name, color in entries:
-        y = drawing.height - (row + 1) * LINE_HEIGHT + 2
-        swatch = Rect(x, y, 6, 6)
-        swatch.fillColor, swatch.strokeColor = colors.HexColor(color), None
-        drawing.add(swatch)
-        drawing.add(_text(x + 10, y + 0.5, name, "start"))
+def _color(hex_color: str, opacity: float = 1) -> colors.Color:
+    return colors.Color(*colors.HexColor(hex_color).rgb(), alpha=opacity)
 
 
 def _flat(points: Sequence[Point]) -> list[float]:
@@ -155,7 +267,9 @@ def _flat(points: Sequence[Point]) -> list[float]:
 
 def _shortened(label: str) -> str:
     text = " ".join(label.split())
-    return text if len(text) <= LABEL_LENGTH_MAX else f"{text[: LABEL_LENGTH_MAX - 3]}..."
+    return (
+        text if len(text) <= LABEL_LENGTH_MAX else f"{text[: LABEL_LENGTH_MAX - 13]}…{text[-12:]}"
+    )
 
 
 def _text_width(text: str) -> float:

@@ -11,11 +11,12 @@ from datetime import datetime
 from typing import Final
 
 import xlsxwriter
+from msgspec.structs import replace
 from xlsxwriter.format import Format
 from xlsxwriter.worksheet import Worksheet
 
-from analytics.reports.document import Cell, Report, Table, Unit
-from analytics.reports.renderers.sheet_charts import DATA_SHEET, add_charts
+from analytics.reports.document import Cell, Report, Table
+from analytics.reports.renderers.sheet_charts import DATA_SHEET, add_charts, title_with_unit
 from analytics.reports.wording import local_period, scope_text
 from engine.model.saved_query import distinct_names
 
@@ -24,6 +25,7 @@ FORMATS: Final[dict[str, str]] = {
     "count": "#,##0",
     "share": "0.00%",
     "ms": "#,##0",
+    "bytes": "#,##0",
     "number": "#,##0.00",
     "money": "$#,##0.00",
     "exact": "General",
@@ -61,7 +63,12 @@ def xlsx(report: Report) -> bytes:
         ]
         for name, table in zip(distinct_names(names)[2:], report.tables(), strict=True):
             _fill_sheet(book.add_worksheet(name), table, bold, formats)
-        charts = [chart for section in report.sections for chart in section.charts if chart.labels]
+        charts = [
+            replace(chart, title=f"{section.title}: {chart.title}") if section.tile else chart
+            for section in report.sections
+            for chart in section.charts
+            if chart.labels
+        ]
         add_charts(book, summary, free_row + 1, charts)
     return sink.getvalue()
 
@@ -104,20 +111,16 @@ def _summary(sheet: Worksheet, report: Report, bold: Format, formats: dict[str, 
         sheet.write_string(row, 0, name)
         _write_cell(sheet, row, 1, value, "time" if name in ("From", "Until") else "text", formats)
     for row, figure in enumerate(report.figures, len(head) + 2):
-        sheet.write_string(row, 0, _title(figure.title, figure.unit))
+        sheet.write_string(row, 0, title_with_unit(figure.title, figure.unit))
         _write_cell(sheet, row, 1, figure.value, figure.unit, formats)
         sheet.write_string(row, 2, figure.note)
     return len(head) + 1 + (len(report.figures) + 1 if report.figures else 0)
 
 
-def _title(title: str, unit: Unit) -> str:
-    return f"{title} (ms)" if unit == "ms" else title
-
-
 def _fill_sheet(sheet: Worksheet, table: Table, bold: Format, formats: dict[str, Format]) -> None:
     sheet.freeze_panes(1, 0)
     for across, column in enumerate(table.columns):
-        title = _title(column.title, column.unit)
+        title = title_with_unit(column.title, column.unit)
         sheet.write_string(0, across, title, bold)
         unit, longest = "time" if column.is_time else column.unit, len(title)
         for down, row in enumerate(table.rows, 1):

@@ -34,9 +34,11 @@ def clicked_point(figure: Figure, *, key: str, alt: str) -> dict[str, Any]:
     return dict(next(iter(event["selection"]["points"]), {}))
 
 
-def explore_days(console: Console, chart: Json, runs: RunFilter, *, key: str) -> None:
+def explore_days(
+    console: Console, chart: Json, runs: RunFilter, *, key: str, height: int = 260
+) -> None:
     """Show a report's chart. If its labels are days, a click opens the runs of that day."""
-    figure, alt = plot(msgspec.convert(chart, Chart)), descriptions.report_chart(chart)
+    figure, alt = plot(msgspec.convert(chart, Chart), height), descriptions.report_chart(chart)
     if not parse_day_labels(chart["labels"]):
         explore(figure, key=key, alt=alt)
     elif point := clicked_point(figure, key=key, alt=alt):

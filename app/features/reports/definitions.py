@@ -25,6 +25,7 @@ from engine.model.jobs.job import Document
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.report import ReportPart, ReportSpec
 from engine.model.resource import Resource
+from engine.model.run_view import RunView
 from engine.state.view import View
 from engine.timing.time_ranges import previous_period
 
@@ -34,11 +35,11 @@ WEEK_US: Final = 7 * DAY_US
 
 
 class Definition(NamedTuple):
-    """A report's parts with their queries, and the users' resources that it is made of."""
+    """A report's parts with their queries or views, and the users' resources behind them."""
 
     title: str
     whole_days: bool
-    parts: list[tuple[ReportPart, Query]]
+    parts: list[tuple[ReportPart, Query | RunView]]
     resources: list[Resource]
 
 
@@ -78,12 +79,14 @@ def find_definition(view: View, ref: str) -> Definition | None:
             return None
         part = ReportPart.model_construct(query=name)
         spec = ReportSpec(title=query.title, queries=(part,))
-    parts = []
+    parts: list[tuple[ReportPart, Query | RunView]] = []
     for index, part in enumerate(spec.queries):
-        if (query := _query_in(view, namespace, part.query)) is None:
-            raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query)])
-        parts.append((part, query))
-    resources = [query.resource for _, query in parts if not query.is_built_in]
+        if (source := part.view or _query_in(view, namespace, part.query or "")) is None:
+            raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query or "")])
+        parts.append((part, source))
+    resources = [
+        query.resource for _, query in parts if isinstance(query, Query) and not query.is_built_in
+    ]
     return Definition(
         _title(name, spec), spec.whole_days, parts, [*filter(None, [resource]), *resources]
     )
@@ -116,7 +119,8 @@ def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> N
         for item in documents
         if item.kind == KIND
         for index, part in enumerate(ReportSpec.model_validate(item.body).queries)
-        if (item.namespace, part.query) not in saved
+        if part.query
+        and (item.namespace, part.query) not in saved
         and not _query_in(view, item.namespace, part.query)
     ]
     if problems:

@@ -1,4 +1,4 @@
-"""Generates a report's document by running its saved queries with a caller's permissions."""
+"""Generates a report's document by running its queries and views with a caller's permissions."""
 
 from __future__ import annotations
 
@@ -13,14 +13,18 @@ from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
+from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
 from analytics.charts.query_options import NO_CHART, ChartOptions
-from analytics.reports.document import Figure, Report, Section, Table
+from analytics.charts.view_chart import ViewChart, view_chart
+from analytics.charts.view_sql import measure_of
+from analytics.reports.chart_values import chart_table
+from analytics.reports.document import FULL_WIDTH, Column, Figure, Report, Section, Table, Tile
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.query import QueryResult, in_zone, result_figures, result_table, take_summary
 from analytics.reports.registry import kinds
 from app.api.job_lookup import unknown_job
-from app.api.problems import not_found
+from app.api.problems import Refusal, not_found
 from app.features.reports.definitions import Definition, list_definitions
 from app.features.reports.filters import filtered_sql, row_filters
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
@@ -36,6 +40,7 @@ from engine.history.export.exporter import export_progress
 from engine.history.retention.window import window_notice
 from engine.model.kinds.report import ReportPart
 from engine.model.parameter import names_in
+from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
 from engine.model.workflows.workflow import is_step
 
@@ -60,7 +65,8 @@ class ReportGenerator:
 
     Attributes:
         has_rows: whether any query returned a row, apart from figures and built-in charts.
-        queries: the queries that ran, as in `ReportDocument`.
+        queries: the query of each part, as in `ReportDocument`.
+        warning: says how many tiles show an error, if any do.
     """
 
     def __init__(
@@ -78,7 +84,9 @@ class ReportGenerator:
         self._deadline = time.monotonic() + seconds_max
         self._unreadable = unreadable
         self._job_filter, self._has_steps = "", False
-        self.has_rows = False
+        self.has_rows, self.warning = False, ""
+        self._figures: list[Figure] = []
+        self._sentences: list[tuple[ReportPart, str]] = []
         self.queries: list[dict[str, Any]] = []
 
     def generate(self, name: str, definition: Definition | None) -> Report:
@@ -94,7 +102,11 @@ class ReportGenerator:
             names = ", ".join(report["kind"] for report in list_definitions(self._services.view))
             raise not_found("report", name, f"one of {names}, or a saved query as namespace/name")
         self._parameters = structs.replace(self._parameters, upto=self._wait_for_export())
-        self._check_job()
+        if self._parameters.job:
+            self._job_filter, job_id = self._find_job(
+                self._parameters.job, self._parameters.namespace
+            )
+            self._has_steps = is_step(job_id)
         if definition is not None:
             return self._assemble(name, definition)
         from app.features.reports.named_queries import run_named_query  # only extensions need it
@@ -104,8 +116,7 @@ class ReportGenerator:
 
     def run(self, query: Query, arguments: Mapping[str, Any]) -> QueryResult:
         """Run a saved query over the report's rows. Its times are local ones in the result."""
-        if time.monotonic() > self._deadline:
-            raise timeout_error(self._seconds_max)
+        self._check_deadline()
         parameters, spec = self._filters, query.spec
         period = (parameters.previous_us, parameters.until_us) if query.is_built_in else None
         context = replace(
@@ -128,6 +139,31 @@ class ReportGenerator:
         return in_zone(
             QueryResult(columns, result.rows or [], result.truncated, ""), parameters.zone, spec.sql
         )
+
+    def _check_deadline(self) -> None:
+        if time.monotonic() > self._deadline:
+            raise timeout_error(self._seconds_max)
+
+    def _draw(self, view: RunView) -> ViewChart:
+        """Draw a view of the report's rows. Its SQL has the report's filters written into it."""
+        self._check_deadline()
+        jobs = [self._find_job(ref, view.namespace or None)[1] for ref in view.jobs]
+        parameters = self._filters
+        period = Period(parameters.since_us, parameters.until_us, parameters.zone)
+        context = replace(
+            query_context(self._services, {}, period.cost_days),
+            filters=row_filters(parameters),
+            has_steps=self._has_steps and not any(map(is_step, jobs)),  # or the view adds them
+            is_report=True,
+            is_trusted=True,
+        )
+        query = partial(self._services.sandbox.query, context=context)
+        drawn = view_chart(
+            lambda sql: query(sql, limits.SQL_ROWS.maximum).rows or [],
+            view.model_copy(update={"jobs": jobs}),
+            period,
+        )
+        return drawn._replace(sql=filtered_sql(drawn.sql, parameters, has_steps=context.has_steps))
 
     @property
     def _filters(self) -> ReportParameters:
@@ -166,52 +202,101 @@ class ReportGenerator:
         return {name: values[name] for name in names_in(spec.sql) if name in values}
 
     def _assemble(self, name: str, definition: Definition) -> Report:
-        lead, sentences = list[str](), list[str]()
-        figures, sections = list[Figure](), list[Section]()
-        table_names = distinct_names([part.table or part.query for part, _ in definition.parts])
-        for (part, query), table_name in zip(definition.parts, table_names, strict=True):
-            self.queries.append(self._describe_query(part, query))
-            with _naming(query):
-                result, sentence = take_summary(
-                    self.run(query, part.parameters), query.spec.columns
-                )
-                (lead if part.leading else sentences).append(sentence)
-                if part.show == "figures":
-                    figures += result_figures(result, query.spec.columns)
-                    continue
-                is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
-                self.has_rows |= bool(result.rows) and not is_backdrop
-                section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
-            if sections and sections[-1].title == section.title:
-                section = sections.pop().joined(section)
-            sections.append(section)
-        tables = [table for section in sections for table in section.tables]
-        summary = " ".join(filter(None, lead + sentences)) or _count_rows(tables)
+        sections: list[Section] = []
+        names = distinct_names([part.table or part.query or "view" for part, _ in definition.parts])
+        for index, (part, source) in enumerate(definition.parts):
+            if section := self._run_part(index, part, source, names[index]):
+                section = structs.replace(section, leading=part.leading)
+                is_continued = sections and not (section.tile or sections[-1].tile)
+                if is_continued and sections[-1].title == section.title:
+                    section = sections.pop().joined(section)
+                sections.append(section)
+        if failed := sum(section.layout.has_failed for section in sections):
+            self.warning = f"{counted(failed, 'tile')} could not be drawn."
+        tables = [table for section in sections if not section.tile for table in section.tables]
+        sentences = sorted(self._sentences, key=lambda pair: not pair[0].leading)
+        summary = " ".join(text for _, text in sentences if text) or _count_rows(tables)
         notice = window_notice(self._services.history, self._parameters.previous_us)
         return Report(
             kind=name,
             title=definition.title,
-            summary=f"{notice} {summary}".strip(),
-            figures=tuple(figures),
+            summary=" ".join(filter(None, (self.warning, notice, summary))).strip(),
+            figures=tuple(self._figures),
             sections=tuple(sections),
             **self._parameters.heading(),
         )
 
-    def _check_job(self) -> None:
-        """Look up the job to filter by, so that its former names count too, or refuse it."""
-        if not (ref := self._parameters.job):
-            return
-        services, namespace = self._services, self._parameters.namespace
-        self._job_filter = qualified_ref(ref, namespace)
-        job = lookup_job(services.view, ref, namespace)
-        if job := job or services.view.job(services.queries.former_job_id(self._job_filter) or ""):
-            self._job_filter, self._has_steps = job.id, is_step(job.id)
-            return
+    def _run_part(
+        self, index: int, part: ReportPart, source: Query | RunView, table_name: str
+    ) -> Section | None:
+        """Return a part's section, or None for figures. A tile's error becomes its content."""
+        tile = Tile(
+            part=index,
+            width=part.width or FULL_WIDTH.width,
+            height=part.height or FULL_WIDTH.height,
+        )
+        try:
+            if isinstance(source, RunView):
+                return self._view_section(part, source, table_name, tile)
+            section = self._query_section(part, source, table_name)
+        except (InvalidDocument, Refusal) as error:
+            if not part.is_tile:
+                raise
+            title, text = self.queries[index]["section"], f"This tile could not be drawn: {error}"
+            columns = (Column("error", "Error", "text"),)
+            table = Table(name=table_name, title=title, columns=columns, rows=((text,),))
+            return Section(
+                title=title,
+                prose=(text,),
+                tables=(table,) if self._has_all_rows else (),
+                tile=structs.replace(tile, has_failed=True),
+            )
+        return structs.replace(section, tile=tile) if section and part.is_tile else section
+
+    def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
+        self.queries.append(self._describe_query(part, query))
+        with _naming(query):
+            result, sentence = take_summary(self.run(query, part.parameters), query.spec.columns)
+            self._sentences.append((part, sentence))
+            if part.show == "figures":
+                self._figures += result_figures(result, query.spec.columns)
+                return None
+            is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
+            self.has_rows |= bool(result.rows) and not is_backdrop
+            return _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
+
+    def _view_section(
+        self, part: ReportPart, view: RunView, table_name: str, tile: Tile
+    ) -> Section:
+        title = part.title or measure_of(view.measure).title
+        self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
+        drawn = self._draw(view)
+        self.queries[-1]["sql"] = drawn.sql
+        self.has_rows |= bool(drawn.runs)
+        prose = part.text, "" if drawn.runs else "No run in this period has this measure."
+        return Section(
+            title=title,
+            prose=tuple(filter(None, prose)),
+            charts=(drawn.chart,),
+            tables=(chart_table(table_name, title, drawn.chart),) if self._has_all_rows else (),
+            tile=structs.replace(
+                tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs
+            ),
+        )
+
+    def _find_job(self, ref: str, namespace: str | None) -> tuple[str, str]:
+        """Return the filter for a job, which includes its former names, and the job's ID."""
+        services, name = self._services, qualified_ref(ref, namespace)
+        if job := lookup_job(services.view, ref, namespace):
+            return job.id, job.id
+        former_id = services.queries.former_job_id(name)
+        if former_id and services.view.job(former_id):
+            return former_id, former_id
         with services.history.cursor() as db:
-            row = db.execute(_JOB_IN_HISTORY, [self._job_filter]).fetchone()
+            row = db.execute(_JOB_IN_HISTORY, [name]).fetchone()
         if row is None:
             raise unknown_job(services, ref, namespace)
-        self._has_steps = is_step(row[0])
+        return name, former_id or row[0]
 
     def _wait_for_export(self) -> int:
         """Wait until the export covers the report, and return the last log entry to include."""
@@ -240,6 +325,8 @@ def _section(
     prose = [part.text or ("" if query.is_built_in else spec.description)]
     if omitted := len(result.rows) - len(shown.rows):
         prose.append(f"The first {len(shown.rows):,} of {len(result.rows):,} rows are shown.")
+    if part.is_tile and part.show == "chart":  # the reader sees no table
+        prose[1:] = [] if result.rows else ["No rows match."]
     chart = spec.chart if part.show != "table" else None
     fallback = ChartOptions() if part.show == "chart" else ChartOptions(kind=NO_CHART)
     options = ChartOptions(**chart.model_dump()) if chart and chart.kind else fallback
@@ -248,8 +335,9 @@ def _section(
         title=part.title or query.title,
         prose=tuple(filter(None, prose)),
         charts=query_charts(first.columns, first.rows, options, table.columns),
-        tables=() if part.show == "chart" else (structs.replace(table, omitted=omitted),),
-        leading=part.leading,
+        tables=()
+        if part.show == "chart" and not (part.is_tile and has_all_rows)
+        else (structs.replace(table, omitted=omitted),),
     )
 
 

@@ -131,7 +131,9 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             raise
         raise ChronosError(f"a query failed; generate {order.kind} on demand to see why") from None
     is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
-    warning = ""
+    warning = generator.warning
+    if warning and channel and not is_sent:  # the failed tile might have had rows
+        raise ChronosError(f"{warning} Generate {order.kind} on demand to see why.")
     if is_sent:
         rendered = node.get(reporter).draw(report, order.format, seconds_max=seconds_left())
         file = Attachment(
@@ -144,7 +146,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
         except Undelivered as error:
             if not (error.is_partial and error.is_final):
                 raise
-            warning = str(error)
+            warning = f"{warning} {error}".strip()
     summary = report.summary[:SUMMARY_MAX]
     record = ReportRecord(
         kind=order.kind,

@@ -1,8 +1,8 @@
-"""Report definitions: lists of saved queries."""
+"""Report definitions: saved queries and views of runs, in a grid."""
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -10,19 +10,26 @@ from engine.core import limits
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.query import PERMISSIONS, Title
 from engine.model.parameter import Given
+from engine.model.run_view import RunView
 from engine.model.validation.checked import Checked, Description
 
 
 class ReportPart(Checked):
-    """One saved query in a report. Consecutive parts with the same title share a section."""
+    """A saved query or a view of runs in a report.
+
+    Consecutive queries with the same title and without a size share a section.
+    """
 
     query: Annotated[
-        str,
+        str | None,
         Field(
             pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$",
             description="A saved query in the report's namespace, or a built-in one.",
         ),
-    ]
+    ] = None
+    view: Annotated[
+        RunView | None, Field(description="A chart from the Explore page, instead of a query.")
+    ] = None
     parameters: Annotated[
         dict[str, Given], Field(description="Values for the query's parameters.")
     ] = Field({})
@@ -51,6 +58,27 @@ class ReportPart(Checked):
         bool,
         Field(description="Whether readers see it before the others. JSON keeps the listed order."),
     ] = False
+    width: Annotated[
+        int | None, Field(ge=4, le=12, description="The tile's width, in a grid of 12 columns.")
+    ] = None
+    height: Annotated[
+        int | None, Field(ge=160, le=800, description="The height of its chart, in pixels.")
+    ] = None
+
+    @property
+    def is_tile(self) -> bool:
+        """Whether the part has a section of its own, which also shows its errors."""
+        return bool(self.view or self.width or self.height)
+
+    @model_validator(mode="after")
+    def _check_options(self) -> Self:
+        if bool(self.query) == bool(self.view):
+            raise ValueError("needs either a query or a view")
+        if self.view and (self.parameters or self.show not in ("all", "chart")):
+            raise ValueError("a view is always shown as a chart, and has no parameters")
+        if self.is_tile and self.show == "figures":
+            raise ValueError("headline figures have no width or height")
+        return self
 
     @model_validator(mode="before")
     @classmethod
@@ -60,7 +88,7 @@ class ReportPart(Checked):
 
 @kind("report", plural="report_definitions", permissions=PERMISSIONS)
 class ReportSpec(Spec):
-    """A list of saved queries that can be viewed as a dashboard, exported and scheduled."""
+    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
 
     queries: Annotated[
         tuple[ReportPart, ...],

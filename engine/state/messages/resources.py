@@ -93,6 +93,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"
+            parts = draft.body.get("queries", ()) if draft.kind == "report" else ()
+            if any({"view", "width", "height"}.intersection(part) for part in parts):
+                return 6, "the tiles of a dashboard"
         alerts = {
             on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
         }

@@ -83,7 +83,8 @@ def test_values_that_a_spreadsheet_cannot_hold_are_text_or_marked() -> None:
 
 def test_wide_and_empty_results_are_printed() -> None:
     types = {f"c{number}": "VARCHAR" for number in range(45)}
-    assert "columns 41 to 45" in pdf_text(report_of([["text"] * 45], types))
+    text = pdf_text(report_of([["backup", *["text"] * 44]], types))
+    assert ("columns 38 to 45" in text, text.count("backup")) == (True, 5)
     assert "No rows match." in pdf_text(report_of([]))
 
 

@@ -1,0 +1,101 @@
+"""The button that adds a view of runs or an SQL result to a dashboard."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from contextlib import ExitStack
+from itertools import count
+from typing import Any, Final
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.console.widgets.resource_form import ref_of
+from engine.model.run_view import RunView
+
+PERMISSION: Final = "query:update"
+TILE_WIDTH: Final = 6
+_PATH: Final = "/api/v1/report_definitions"
+
+
+def pin_button(
+    console: Console,
+    title: str,
+    *,
+    view: RunView | None = None,
+    query: Mapping[str, Any] | None = None,
+) -> None:
+    """Offer to pin a view, or the `sql`, `parameters` and `chart` of an unsaved query."""
+    if not console.may(PERMISSION):
+        return
+    dashboards = {
+        ref_of(report): f"{report['title'] or report['name']} ({report['namespace']})"
+        for report in console.client.request("GET", _PATH)["report_definitions"]
+        if console.may(PERMISSION, report["namespace"])
+    } | {"": "New dashboard"}
+    with st.popover("Pin to dashboard", icon=":material/push_pin:", type="tertiary"):
+        ref = st.selectbox("Dashboard", [*dashboards], format_func=dashboards.__getitem__)
+        with st.form("pin", border=False):
+            name = "" if ref else st.text_input("Dashboard name", "My dashboard")
+            part: dict[str, Any] = {
+                "title": st.text_input("Tile title", title),
+                "width": TILE_WIDTH,
+            }
+            is_submitted = st.form_submit_button("Pin tile", type="primary")
+        if view is not None:
+            part["view"] = view.model_dump(exclude_defaults=True)
+        if is_submitted and (
+            saved := console.attempt(lambda: _pin(console, ref, name, part, query))
+        ):
+            st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.")
+            console.link("Open dashboard", "reports", dashboard=ref_of(saved))
+
+
+def query_tile(query: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the tile for a saved query: its chart at half width, or else its table."""
+    if (query["chart"] or {}).get("kind"):
+        return {"query": query["name"], "show": "chart", "width": TILE_WIDTH}
+    return {"query": query["name"], "show": "table", "width": 2 * TILE_WIDTH}
+
+
+def _pin(
+    console: Console, ref: str, title: str, part: dict[str, Any], query: Mapping[str, Any] | None
+) -> Any:
+    """Add a part to the dashboard `ref`, or else to a new one with a title, and return that."""
+    client = console.client
+    namespace = ref.partition("/")[0] or console.default_namespace_for(PERMISSION)
+    # A dashboard would hide a query of the same name, since both can be generated as reports.
+    taken = {
+        item["name"]
+        for plural in ("queries", "report_definitions")
+        for item in client.request("GET", f"/api/v1/{plural}")[plural]
+        if item["namespace"] == namespace or item.get("built_in")
+    }
+    with ExitStack() as on_failure:
+        if query is not None:
+            name = _free_name(part["title"], taken)
+            taken.add(name)
+            document = {**query, "name": name, "namespace": namespace, "title": part["title"]}
+            saved = client.request("POST", "/api/v1/queries", document=document)
+            if console.may("query:delete", namespace):
+                on_failure.callback(client.request, "DELETE", f"/api/v1/queries/{namespace}/{name}")
+            part = part | query_tile(saved)
+        if ref:
+            stored = client.request("GET", f"{_PATH}/{ref}")
+            document = {"queries": [*stored["queries"], part]}
+            saved = client.request(
+                "PATCH", f"{_PATH}/{ref}", document=document, if_match=stored["version"]
+            )
+        else:
+            document = {"name": _free_name(title, taken), "namespace": namespace, "title": title}
+            saved = client.request("POST", _PATH, document=document | {"queries": [part]})
+        on_failure.pop_all()
+    return saved
+
+
+def _free_name(title: str, taken: Collection[str]) -> str:
+    stem = "-".join(re.findall(r"[a-z0-9]+", title.lower()))[:100] or "untitled"
+    names = (f"{stem}-{number}" if number > 1 else stem for number in count(1))
+    return next(name for name in names if name not in taken)
