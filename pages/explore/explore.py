@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Final
 import orjson
 import streamlit as st
 
+from analytics.charts.view_sql import measure_of
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.layout import header
+from app.console.widgets.pin import pin_button
 from app.console.widgets.run_filter import open_in_sql
 from app.console.widgets.time_range import RECENT_PRESETS, time_range_control
 from app.console.widgets.view_chart import SELECTED, ZONE, ChartSpec, show_chart
@@ -97,6 +99,8 @@ def _toolbar(console: Console, spec: ChartSpec, drawn: types.RunChart) -> bool:
         else:
             st.caption("Click or drag to see what is different about some runs.", width="content")
         st.space("stretch")
+        subject = ", ".join(spec.view.jobs) or spec.view.tag or spec.view.namespace or "all jobs"
+        pin_button(console, f"{measure_of(spec.view.measure).title} of {subject}", view=spec.view)
         with st.popover("Copy as pandas", type="tertiary"):
             sql = drawn["sql"].replace("\\", "\\\\").replace('"', '\\"')
             st.code(PANDAS.format(sql=f'"""\n{sql}\n"""', url=console.client.url), "python")
