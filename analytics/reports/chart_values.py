@@ -36,7 +36,7 @@ def chart_table(name: str, title: str, chart: Chart) -> Table:
             chart.axis == "time",
         ),
         Column("series", "Series", "text"),
-        Column("value", chart.title, chart.unit),
+        Column("value", chart.title, "exact" if chart.unit == "count" else chart.unit),
         Column("runs", "Runs in the dot"),
     )
     return table(

@@ -113,8 +113,9 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         return self.colors or tuple(TONES[tone] for tone in self.tones)
 
-    def positions(self, labels: Sequence[str]) -> list[float]:
-        """Return the positions of labels on the x axis. Those of times are in seconds."""
+    def positions(self, labels: Sequence[str] | None = None) -> list[float]:
+        """Return the positions of labels, by default the chart's own. Times are in seconds."""
+        labels = self.labels if labels is None else labels
         if self.axis == "time":
             moments = map(datetime.fromisoformat, labels)
             return [moment.replace(tzinfo=UTC).timestamp() for moment in moments]

@@ -175,7 +175,7 @@ def _dashboard(console: Console, kind: str, params: dict[str, Any], period: Time
                 kwargs={"report_live": True},
             ):
                 st.rerun()
-            console.link("Import history", "import_wizard")
+            console.link("Import history", "import_history")
 
 
 def _scheduled_reports(console: Console) -> None:

@@ -48,7 +48,7 @@ class _Plot:
     def __init__(self, chart: Chart, width: float, height: float):
         self._chart, self._spans = chart, _spans(chart)
         self._legend: dict[str, colors.Color] = {}
-        positions = [at + chart.step_s / 2 for at in chart.positions(chart.labels)]
+        positions = [at + chart.step_s / 2 for at in chart.positions()]
         gap = chart.step_s or min((b - a for a, b in pairwise(sorted({*positions}))), default=1.0)
         x_ticks, self._x_ends = _x_axis(chart, positions, gap)
         y_ticks, self._y_ends = _y_axis(chart, self._spans)

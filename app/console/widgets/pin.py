@@ -55,7 +55,7 @@ def pin_button(
 
 def query_tile(query: Mapping[str, Any]) -> dict[str, Any]:
     """Return the tile for a saved query: its chart at half width, or else its table."""
-    if (query["chart"] or {}).get("kind"):
+    if (query["chart"] or {}).get("kind", "") not in ("", "none"):
         return {"query": query["name"], "show": "chart", "width": TILE_WIDTH}
     return {"query": query["name"], "show": "table", "width": 2 * TILE_WIDTH}
 

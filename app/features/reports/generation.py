@@ -237,7 +237,7 @@ class ReportGenerator:
         )
         try:
             if isinstance(source, RunView):
-                return self._view_section(part, source, table_name, tile)
+                return self._with_values(self._view_section(part, source, tile), table_name)
             section = self._query_section(part, source, table_name)
         except (InvalidDocument, Refusal) as error:
             if not part.is_tile:
@@ -251,7 +251,21 @@ class ReportGenerator:
                 tables=(table,) if self._has_all_rows else (),
                 tile=structs.replace(tile, has_failed=True),
             )
-        return structs.replace(section, tile=tile) if section and part.is_tile else section
+        if section and part.is_tile:
+            return self._with_values(structs.replace(section, tile=tile), table_name)
+        return section
+
+    def _with_values(self, section: Section, name: str) -> Section:
+        """Complete a tile without a table: add its charts' values, or say that there are none."""
+        if section.tables:
+            return section
+        tables = tuple(
+            chart_table(f"{name}.{index}" if index else name, section.title, chart)
+            for index, chart in enumerate(section.charts if self._has_all_rows else ())
+        )
+        has_points = any(chart.labels for chart in section.charts)
+        notes = () if has_points else ("There is nothing to draw in this period.",)
+        return structs.replace(section, tables=tables, prose=section.prose + notes)
 
     def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
         self.queries.append(self._describe_query(part, query))
@@ -265,20 +279,16 @@ class ReportGenerator:
             self.has_rows |= bool(result.rows) and not is_backdrop
             return _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
 
-    def _view_section(
-        self, part: ReportPart, view: RunView, table_name: str, tile: Tile
-    ) -> Section:
+    def _view_section(self, part: ReportPart, view: RunView, tile: Tile) -> Section:
         title = part.title or measure_of(view.measure).title
         self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
         drawn = self._draw(view)
         self.queries[-1]["sql"] = drawn.sql
         self.has_rows |= bool(drawn.runs)
-        prose = part.text, "" if drawn.runs else "No run in this period has this measure."
         return Section(
             title=title,
-            prose=tuple(filter(None, prose)),
+            prose=(part.text,) if part.text else (),
             charts=(drawn.chart,),
-            tables=(chart_table(table_name, title, drawn.chart),) if self._has_all_rows else (),
             tile=structs.replace(
                 tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs
             ),
@@ -325,8 +335,6 @@ def _section(
     prose = [part.text or ("" if query.is_built_in else spec.description)]
     if omitted := len(result.rows) - len(shown.rows):
         prose.append(f"The first {len(shown.rows):,} of {len(result.rows):,} rows are shown.")
-    if part.is_tile and part.show == "chart":  # the reader sees no table
-        prose[1:] = [] if result.rows else ["No rows match."]
     chart = spec.chart if part.show != "table" else None
     fallback = ChartOptions() if part.show == "chart" else ChartOptions(kind=NO_CHART)
     options = ChartOptions(**chart.model_dump()) if chart and chart.kind else fallback
@@ -335,9 +343,7 @@ def _section(
         title=part.title or query.title,
         prose=tuple(filter(None, prose)),
         charts=query_charts(first.columns, first.rows, options, table.columns),
-        tables=()
-        if part.show == "chart" and not (part.is_tile and has_all_rows)
-        else (structs.replace(table, omitted=omitted),),
+        tables=() if part.show == "chart" else (structs.replace(table, omitted=omitted),),
     )
 
 

@@ -36,6 +36,7 @@ def control(**params: Any) -> AppTest:
     ("params", "chosen"),
     [
         ({}, {"since": "1h"}),
+        ({"since": "previous-month"}, {"since": "previous-month"}),
         ({"since": "90m"}, {"since": "90m"}),
         ({"since": "6h", "timeline_window": "7d"}, {"since": "6h"}),
         ({"timeline_window": "7d"}, {"since": "7d"}),
@@ -74,7 +75,7 @@ def test_typed_range_is_validated_and_stored_in_utc() -> None:
     field(at, "From").set_value("2025-07-02 10:00")
     field(at, "To").set_value("2025-07-01 10:00")
     assert "the range ends before it begins" in unescaped_texts(press(at, "Apply range"))
-    field(at, "To").set_value("2025-07-03")
+    field(at, "To").set_value("2025-07-02")  # the whole day is included
     stored = {"since": "2025-07-02T08:00:00Z", "until": "2025-07-02T22:00:00Z"}
     assert dict(press(at, "Apply range").query_params) == stored
 
@@ -86,3 +87,16 @@ def test_whole_days_follow_the_time_zone() -> None:
     first, last = TimeRange.parse("7d", zone=ZONE).days
     assert (last - first).days == 6
     assert TimeRange.parse("month", zone=ZONE).current().days[0].day == 1
+
+
+@pytest.mark.parametrize(
+    ("since", "until", "span"),
+    [
+        ("2026-10-01", "2026-11-01", "previous-month"),
+        ("2026-10-02", "2026-11-01", "30d"),
+        ("previous-quarter", "", "previous-quarter"),
+        ("week", "", "previous-week"),
+    ],
+)
+def test_a_calendar_period_is_scheduled_as_one(since: str, until: str, span: str) -> None:
+    assert TimeRange.parse(since, until, ZONE).recurring_span == span

@@ -8,6 +8,7 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import Defaults, job_document, parse_job
+from engine.state.features import level_needed_by
 from tests.kit.jobs import known
 
 KINDS = Defaults(report_kinds=("failures", "weekly"))
@@ -21,11 +22,13 @@ def document(**report: Any) -> dict[str, Any]:
     }
 
 
-def test_a_report_job_round_trips() -> None:
-    written = document(span="24h", namespace="data", tags={"team": "x"}, slo=0.999)
+@pytest.mark.parametrize("span", ["24h", "previous-month"])
+def test_a_report_job_round_trips(span: str) -> None:
+    written = document(span=span, namespace="data", tags={"team": "x"}, slo=0.999)
     spec, _ = parse_job(written, defaults=KINDS)
     assert spec.protocol == "report"
     assert (spec.url, spec.method) == ("report:weekly", "WRITE")
+    assert (level_needed_by(spec)[0] == 6) == (span == "previous-month")
     job = known("job_1", spec)
     serialized = job_document(job)
     assert "webhook" not in serialized
@@ -38,6 +41,7 @@ def test_a_report_job_round_trips() -> None:
         ({"kind": "weakly"}, "dispatch.report.kind", "did you mean weekly?"),
         ({"kind": ""}, "dispatch.report.kind", "one of failures, weekly"),
         ({"span": "1m"}, "dispatch.report.span", "from 1h"),
+        ({"span": "previous month"}, "dispatch.report.span", "previous-month"),
         ({"slo": 99}, "dispatch.report.slo", "a number from 0.5 to 0.99999"),
         ({"layout": "wide"}, "dispatch.report.layout", "one of"),
         ({"tags": {"team": "x" * 1001}}, "dispatch.report.tags", "fewer"),

@@ -166,6 +166,10 @@ async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(no
     assert (await summary(reader)).startswith("4 ")
     assert await summary(team) == ""
     assert await summary(reader) not in result.response
+    copy = await node.client.get(f"/api/v1/executions/{run}/report", headers=team)
+    assert "only the namespaces that you may read" in copy.json()["data"]["summary"]
+    other = await node.client.get("/api/v1/reports/failures?namespace=secret", headers=team)
+    assert other.status_code == 403
 
 
 @pytest.mark.slow
@@ -210,3 +214,26 @@ async def test_a_report_that_reaches_only_some_recipients_succeeds_with_a_warnin
         result = await node.run({"kind": "failures", "channel": "boss", "format": "csv"})
     assert (result.outcome, len(box.mails)) == (AttemptOutcome.SUCCESS, 1)
     assert result.report.warnings == ("SMTP 550: no such user (not sent to gone@example.com)",)
+
+
+def test_the_previous_month_is_that_of_the_jobs_zone():
+    fire_us = from_datetime(datetime.fromisoformat("2026-10-31T23:30:00Z"))
+    month = parameters_of(
+        ReportOrder(kind="weekly", period="previous-month"), "Europe/Berlin", fire_us
+    )
+    assert rfc3339(month.since_us) == "2026-09-30T22:00:00Z"
+    assert rfc3339(month.until_us) == "2026-10-31T23:00:00Z"
+
+
+@pytest.mark.slow
+async def test_a_dashboard_with_a_failed_tile_is_sent_with_a_warning(node, mail):
+    tiles = [{"view": {"kind": "bars", "measure": "failures"}}, {"view": {"jobs": ["shop/gone"]}}]
+    await node.post("report_definitions", {"name": "d", "namespace": "shop", "queries": tiles})
+    order = {"kind": "shop/d", "namespace": "shop", "channel": "boss"}
+    result = await node.run(order)
+    assert [*result.report.warnings] == ["1 tile could not be drawn."]
+    (page,) = pypdf.PdfReader(io.BytesIO(parts_of(mail)[1].get_payload(decode=True))).pages
+    assert "shop/backup" in page.extract_text()
+    assert "secret" not in page.extract_text()
+    alert = await node.run(order | {"only_if_rows": True, "span": "1h"})
+    assert alert.outcome is AttemptOutcome.FAILED

@@ -1,0 +1,209 @@
+"""Dashboards: pinning and arranging tiles, their filters, and their exports."""
+
+import io
+import json
+import zipfile
+
+import msgspec
+import pypdf
+import pytest
+from typer.testing import CliRunner
+
+from analytics.reports.chart_values import chart_table
+from analytics.reports.document import Report
+from analytics.reports.formats import render
+from analytics.reports.renderers.tables import parquet
+from app.cli.main import app as cli
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.widgets.pin import _pin
+from app.features.reports.downloads import generate_report
+from engine.core.clock import DAY_US, HOUR_US, SECOND_US, SystemClock, rfc3339
+from engine.model.kinds import KINDS
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.fixtures.pages import links, pages_of
+from tests.kit.page_node import assert_rendered, field, press, unescaped_texts
+
+pytestmark = pytest.mark.slow
+
+END_US = SystemClock().now_us() // DAY_US * DAY_US
+SINCE, UNTIL, ZONE = rfc3339(END_US - 5 * DAY_US), rfc3339(END_US), "Asia/Tokyo"
+PERIOD = {"from": SINCE, "to": UNTIL, "zone": ZONE}
+VIEWS = [
+    {"jobs": ["shop/web"], "previous": True},
+    {"measure": "cost", "by": "job", "previous": True},
+    {"kind": "bars", "previous": True},
+    {"kind": "distribution", "by": "status"},
+    {"kind": "heatmap", "measure": "failure_rate"},
+    {"kind": "calendar", "measure": "runs"},
+    {"kind": "scatter", "against": "lateness"},
+    {"measure": "memory"},  # no run has it
+]
+
+
+@pytest.fixture(scope="module")
+def api(module_node):
+    """The client of a node on which two teams' jobs each ran four times a day."""
+    with pages_of(module_node.url) as pages:
+        client = pages.client
+        client.request("POST", "/api/v1/rates", document={"name": "calls", "call": 1})
+        for team in ("web", "data"):
+            document = {"name": team, "namespace": "shop", "tags": {"team": team}}
+            job = client.jobs.create(
+                document | {"schedule": "@yearly", "webhook": {"url": module_node.url}}
+            )
+            runs = [
+                {
+                    "job_id": job["id"],
+                    "status": "success" if index % 7 else "failed",
+                    "scheduled_time": rfc3339(at),
+                    "started_at": rfc3339(at + index * SECOND_US),
+                    "completed_at": rfc3339(at + (3 * index + len(team)) * SECOND_US),
+                }
+                for index, at in enumerate(range(END_US - 10 * DAY_US, END_US, 6 * HOUR_US))
+            ]
+            client.request(
+                "POST", "/api/v1/history/import", document={"label": team, "executions": runs}
+            )
+        yield client
+
+
+def generate(api, name, parts):
+    api.report_definitions.create({"name": name, "queries": parts})
+    return api.request("GET", f"/api/v1/reports/default/{name}", PERIOD)
+
+
+@pytest.fixture(scope="module")
+def gallery(api):
+    tiles = [{"view": view, "width": 6, "title": f"Tile {i}"} for i, view in enumerate(VIEWS)]
+    return generate(api, "gallery", tiles)
+
+
+@pytest.mark.parametrize("index", range(len(VIEWS)))
+def test_a_saved_tile_has_the_same_chart_as_explore(api, gallery, index):
+    request = {"view": VIEWS[index], "since": SINCE, "until": UNTIL, "zone": ZONE}
+    explored = api.request("POST", "/api/v1/explore/chart", document=request)
+    assert gallery["sections"][index]["charts"] == [explored["chart"]]
+    assert bool(explored["runs"]) == (VIEWS[index] != VIEWS[-1])
+
+
+def test_exports_have_the_grid_and_all_layers(gallery):
+    report, places = msgspec.convert(gallery, Report), {}
+    pypdf.PdfReader(io.BytesIO(render(report, "pdf").data)).pages[0].extract_text(
+        visitor_text=lambda text, matrix, *_: places.setdefault(text.strip(), matrix[4:])
+    )
+    (left, top), (right, beside), (_, below) = (places[f"Tile {i}"] for i in range(3))
+    assert left < right
+    assert below < top == pytest.approx(beside)
+    assert {"middle 90 %", "failed", "previous period", "20 s"} <= places.keys()
+    assert render(report, "html").data.count(b"--width:6;") == len(VIEWS)
+    book = zipfile.ZipFile(io.BytesIO(render(report, "xlsx").data))
+    assert book.read("xl/charts/chart1.xml").count(b"<c:ser>") == 8  # lines, band edges and dots
+    assert b"<c:lineChart>" in book.read("xl/charts/chart2.xml")  # the previous period
+    assert b"colorScale" in book.read("xl/worksheets/sheet2.xml")
+    assert all(parquet(chart_table("", "", section.charts[0])) for section in report.sections)
+
+
+def test_an_error_affects_only_its_tile(api):
+    api.request("POST", "/api/v1/queries", document={"name": "bad", "sql": "SELECT error('oops')"})
+    parts = [{"view": {"jobs": ["shop/gone"]}}, {"query": "bad", "width": 6}, "runs-by-job"]
+    parts.append({"view": {"kind": "bars", "measure": "runs"}, "table": "counts"})
+    report = generate(api, "broken", parts)
+    gone, bad, plain, _ = report["sections"]
+    assert "shop/gone" in gone["prose"][0]
+    assert "oops" in bad["prose"][0]
+    assert "tile" not in plain
+    assert report["summary"].startswith("2 tiles could not be drawn.")
+    files = zipfile.ZipFile(io.BytesIO(generate_report(api, "default/broken", PERIOD, "csv")))
+    assert b"oops" in files.read("bad.csv")
+    assert b"shop/web,runs,20" in files.read("counts.csv")
+
+
+@pytest.mark.parametrize(
+    "part", [{}, {"query": "runs-by-job", "view": {}}, {"view": {}, "show": "figures"}]
+)
+def test_an_invalid_part_is_refused(api, part):
+    with pytest.raises(ApiError, match="view"):
+        generate(api, "invalid", [part])
+
+
+@pytest.mark.parametrize(
+    ("part", "level"), [({"query": "q"}, 3), ({"query": "q", "width": 6}, 6), ({"view": {}}, 6)]
+)
+def test_only_tiles_need_upgraded_nodes(part, level):
+    body = KINDS["report"].read({"name": "a", "queries": [part]}).body
+    assert body == {"queries": [part]}
+    draft = Draft(kind="report", namespace="default", name="a", body=body)
+    assert ApplyResources(save=(draft,)).required_level()[0] == level
+
+
+def test_a_pinned_view_and_its_links_follow_the_filter(api, module_pages):
+    app = module_pages.open("explore.explore", view_kind="bars")
+    next(box for box in app.selectbox if box.label == "Dashboard").set_value("").run()
+    field(app, "Dashboard name").set_value("Night shift")
+    (link,) = links(press(app, "Pin tile"), "Open dashboard")
+    period = {"since": SINCE, "until": UNTIL}
+    app = module_pages.open("reports.reports", **link, **period, report_tag="team:web")
+    assert_rendered(app)
+    assert "20 runs" in unescaped_texts(app)
+    assert links(app, "Explore") == [{"view_kind": "bars", "view_tag": "team:web", **period}]
+    assert len(api.sql.run(links(app, "Open in SQL")[0])["rows"]) == 1
+    runs = module_pages.open("executions.executions", **links(app, "Show runs")[0])
+    assert len(api.sql.run(links(runs, "Open in SQL")[0])["rows"]) == 20
+    assert api.request("GET", "/api/v1/executions", period | {"tag": "team:web"})["total"] == 20
+
+
+def test_a_pinned_query_gets_a_free_name_and_is_not_left_behind(api):
+    console, part = Console(api, {}), {"title": "Runs by day"}  # like a built-in query
+    query = {"sql": "SELECT 'a' AS x, 1 AS y", "chart": {"kind": "bar"}}
+    _pin(console, "", "SQL", part, query)
+    with pytest.raises(ApiError):
+        _pin(console, "default/deleted", "", part, query)
+    tiles = _pin(console, "default/sql", "", part, {"sql": "SELECT 1"})["queries"]
+    assert [(tile["query"], tile["show"]) for tile in tiles] == [
+        ("runs-by-day-2", "chart"),
+        ("runs-by-day-3", "table"),
+    ]
+
+
+def test_tiles_are_arranged_without_overwriting_another_edit(api, module_pages):
+    definitions, ref = api.report_definitions, "default/edited"
+    first, second = {"query": "runs-by-job"}, {"view": {"kind": "bars"}}
+    definitions.create({"name": "edited", "queries": [first, second]})
+    app = module_pages.open("reports.reports", dashboard=ref)
+
+    def press_last(label):
+        [button for button in app.button if button.label == label][-1].click().run()
+        return definitions.read(ref)["queries"]
+
+    app.text_input(f"tile_{ref}_1_1_title").set_value("Slowest")
+    app.number_input(f"tile_{ref}_1_1_position").set_value(1)
+    app.button_group(f"tile_{ref}_1_1_width").set_value(4)
+    second |= {"title": "Slowest", "width": 4, "height": 260}
+    assert press_last("Save tile") == [second, first]
+    definitions.patch(ref, {"queries": [second, first, first]})
+    assert press_last("Remove tile") == [second, first, first]
+    assert app.error
+    assert press_last("Remove tile") == [second, first]
+
+
+def test_a_period_without_runs_offers_today_and_a_month_is_scheduled_monthly(api, module_pages):
+    app = press(module_pages.open("reports.reports", ns="empty"), "Include today")
+    assert app.session_state["report_live"]
+    press(press(app, "Previous month"), "Schedule report")
+    editor = module_pages.open("jobs.editor", **module_pages.went[-1][1])
+    assert {"previous-month", "0 7 1 * *"} <= {box.value for box in editor.text_input}
+
+
+def test_only_days_without_a_time_start_in_the_zone_of_the_report(api):
+    def ends(*options):
+        command = ["--url", api.url, "report", "generate", "runs-by-job", "--format", "json"]
+        report = json.loads(CliRunner().invoke(cli, [*command, *options]).stdout)
+        return report["since"], report["until"]
+
+    period = "--from", "2026-11-01", "--to", "2026-12-01 00:00"
+    assert ends(*period, "--zone", "America/Los_Angeles") == (
+        "2026-11-01T07:00:00Z",
+        ends(*period)[1],
+    )
+    assert all(end.endswith("-01T00:00:00Z") for end in ends("--period", "previous-month"))
