@@ -11,9 +11,9 @@ from typing import Any
 import orjson
 import streamlit as st
 
-from app.client.errors import ApiError
+from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
-from app.console.session import Console, show_error
+from app.console.session import Console, show_failure
 from app.console.table import (
     Column,
     Link,
@@ -57,6 +57,7 @@ DASHBOARD = "dashboard"
 """The URL parameter that selects a report by its name."""
 BUTTONS_MAX = 6
 """More reports than this are offered in a list."""
+GO_LIVE = "report_go_live"
 LIVE_US = 60 * SECOND_US
 
 
@@ -156,24 +157,24 @@ def _dashboard(console: Console, kind: str, params: dict[str, Any], period: Time
     params = params | {"from": since.isoformat(), "to": until.isoformat()}
     fetch = partial(generate_report, console.client, kind, params)
     notice = st.container()
-    editor = TileEditor(console, kind) if "/" in kind else None
-    runs = _report(console, (kind, params, now, editor and editor.version), fetch, editor)
-    if (
-        runs
-        and not console.client.request(
+    try:
+        editor = TileEditor(console, kind) if "/" in kind else None
+        runs = _report(console, (kind, params, now, editor and editor.version), fetch, editor)
+        listed = console.client.request(
             "GET", "/api/v1/executions", runs.query(console) | {"limit": 1}
-        )["total"]
-    ):
+        )
+    except (ApiError, Unreachable) as error:  # the page's handler does not cover a fragment
+        show_failure(error)
+        return
+    if not listed["total"]:
         with notice.container(border=True, horizontal=True, vertical_alignment="center"):
             st.markdown(
-                "This period has no runs." + (" It ends at midnight." if omits_today else "")
+                "No runs in this period, which ends at midnight."
+                if omits_today
+                else "No runs in this period."
             )
-            if omits_today and st.button(
-                "Include today",
-                type="primary",
-                on_click=st.session_state.update,
-                kwargs={"report_live": True},
-            ):
+            if omits_today and st.button("Include today", type="primary"):
+                st.session_state[GO_LIVE] = True
                 st.rerun()
             console.link("Import history", "import_history")
 
@@ -230,7 +231,10 @@ def _scheduled_reports(console: Console) -> None:
         if st.button("Open run", icon=":material/open_in_new:", type="tertiary"):
             console.go("execution", id=report["execution_id"])
     fetch = partial(written_report, console.client, report["execution_id"])
-    _report(console, report["execution_id"], fetch)
+    try:
+        _report(console, report["execution_id"], fetch)
+    except ApiError as error:
+        show_failure(error)
 
 
 def _report(
@@ -238,17 +242,13 @@ def _report(
     request: object,
     fetch: Callable[[str], bytes],
     editor: TileEditor | None = None,
-) -> RunFilter | None:
+) -> RunFilter:
     """Show a report and its downloads, and return its runs. It is cached by request."""
     cache_key = console.client.url, request
     cached_key, document = st.session_state.get("report_cache", (None, None))
     if cached_key != cache_key:
-        try:
-            with st.spinner("Generating the report"):
-                document = orjson.loads(fetch("json"))["data"]
-        except ApiError as error:
-            show_error(error)
-            return None
+        with st.spinner("Generating the report"):
+            document = orjson.loads(fetch("json"))["data"]
         st.session_state["report_cache"] = cache_key, document
     _downloads(f"chronos-{document['kind'].replace('/', '-')}", fetch)
     view = ReportView(console, document, editor)
@@ -276,6 +276,8 @@ def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], TimeRange]
                 width=140,
             )
             params["slo"] = round(goal / 100, 7)
+        if st.session_state.pop(GO_LIVE, False):
+            st.session_state["report_live"] = True
         st.toggle(
             "Live",
             key="report_live",

@@ -81,8 +81,8 @@ def find_definition(view: View, ref: str) -> Definition | None:
         spec = ReportSpec(title=query.title, queries=(part,))
     parts: list[tuple[ReportPart, Query | RunView]] = []
     for index, part in enumerate(spec.queries):
-        if (source := part.view or _query_in(view, namespace, part.query or "")) is None:
-            raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query or "")])
+        if (source := part.view or _query_in(view, namespace, part.query)) is None:
+            raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query)])
         parts.append((part, source))
     resources = [
         query.resource for _, query in parts if isinstance(query, Query) and not query.is_built_in

@@ -21,12 +21,12 @@ class ReportPart(Checked):
     """
 
     query: Annotated[
-        str | None,
+        str,
         Field(
-            pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$",
+            pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$",
             description="A saved query in the report's namespace, or a built-in one.",
         ),
-    ] = None
+    ] = ""
     view: Annotated[
         RunView | None, Field(description="A chart from the Explore page, instead of a query.")
     ] = None

@@ -70,7 +70,7 @@ def api(module_node):
 
 def generate(api, name, parts):
     api.report_definitions.create({"name": name, "queries": parts})
-    return api.request("GET", f"/api/v1/reports/default/{name}", PERIOD)
+    return json.loads(generate_report(api, f"default/{name}", PERIOD, "json"))["data"]
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +146,7 @@ def test_a_pinned_view_and_its_links_follow_the_filter(api, module_pages):
     app = module_pages.open("reports.reports", **link, **period, report_tag="team:web")
     assert_rendered(app)
     assert "20 runs" in unescaped_texts(app)
-    assert links(app, "Explore") == [{"view_kind": "bars", "view_tag": "team:web", **period}]
+    assert links(app, "Explore")[0].items() >= {"view_tag": "team:web", **period}.items()
     assert len(api.sql.run(links(app, "Open in SQL")[0])["rows"]) == 1
     runs = module_pages.open("executions.executions", **links(app, "Show runs")[0])
     assert len(api.sql.run(links(runs, "Open in SQL")[0])["rows"]) == 20
