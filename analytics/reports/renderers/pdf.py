@@ -47,7 +47,7 @@ UNWRAPPED_CHARS_MAX: Final = 19  # a date with its time
 CODE_LINE_MAX: Final = 100
 TABLE_START_HEIGHT: Final = 70.0
 """The room that a table's title, header and first rows need, in points."""
-POINTS_PER_PIXEL: Final = 0.5
+POINTS_PER_PIXEL: Final = 0.42
 ROW_HEIGHT_PX: Final = 26
 TILE_PADDING: Final = 6
 TILE_HEIGHT_MAX: Final = A4[1] - 50 * mm
@@ -138,7 +138,7 @@ def _tile(section: Section, empty_text: str, width: float) -> Flowable:
     tables = tuple(
         replace(
             table,
-            title=f"This tile fits {count} of {len(table.rows) + table.omitted:,} rows.",
+            title=f"The first {count} of {len(table.rows) + table.omitted:,} rows",
             rows=table.rows[:count],
         )
         if len(table.rows) > count

@@ -53,7 +53,7 @@ class _Plot:
         x_ticks, self._x_ends = _x_axis(chart, positions, gap)
         y_ticks, self._y_ends = _y_axis(chart, self._spans)
         widest = max(map(_text_width, x_ticks.values()), default=0)
-        has_names = chart.axis == "category" and chart.shape != "heatmap"
+        has_names = chart.axis == "category" and chart.shape != "heatmap" and not chart.edges
         is_slanted = has_names and (widest + 6) * len(x_ticks) > width - 40
         self._left = max(
             max(map(_text_width, y_ticks.values())) + 8, widest * (0.85 if is_slanted else 0.5)

@@ -37,8 +37,7 @@ def time_ticks(low: float, high: float, step_min: int) -> dict[float, str]:
     ['1 Jan 00:00', '1 Jan 12:00', '2 Jan 00:00']
     """
     step = max(time_step(high - low, 16), step_min)
-    clock = " %H:%M:%S" if step < 60 else " %H:%M" if step < DAY_S else ""
-    pattern = "%-d %b" + (" %Y" if high - low > 300 * DAY_S else clock)
+    pattern = "%-d %b " + ("%H:%M:%S" if step < 60 else "%H:%M" if step < DAY_S else "%Y")
     first = ceil(low) + (_FIRST_MONDAY_S - ceil(low)) % step
     return {
         at: to_datetime(at * SECOND_US).strftime(pattern)

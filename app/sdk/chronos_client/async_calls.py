@@ -1414,6 +1414,7 @@ class AsyncExecutions(AsyncAsking):
             "-attempts",
         ]
         | None = None,
+        tag: Sequence[str] | None = None,
     ) -> AsyncPages[types.Execution, types.Executions]:
         """List runs, newest first. Open runs come before finished ones.
 
@@ -1430,6 +1431,7 @@ class AsyncExecutions(AsyncAsking):
             ids: Only these runs, separated by commas.
             steps: Include the inline steps of workflows.
             sort: The order of finished runs. A minus sign means descending.
+            tag: Only runs whose job had all these tags, as `key:value` or `key`.
         """
         return AsyncPages(
             self._asks,
@@ -1446,6 +1448,7 @@ class AsyncExecutions(AsyncAsking):
                 "ids": ids,
                 "steps": steps,
                 "sort": sort,
+                "tag": tag,
             },
             "executions",
         )
@@ -3127,6 +3130,7 @@ class AsyncReports(AsyncAsking):
         job: str | None = None,
         slo: float | None = None,
         table: str | None = None,
+        period: str | None = None,
     ) -> types.ReportDocument:
         """Generate a report from this node's run history, which lags by a few seconds at most.
 
@@ -3145,6 +3149,8 @@ class AsyncReports(AsyncAsking):
             slo: Target fraction of successful runs, above 0 and below 1. Defaults to 0.99.
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
+            period: A calendar period instead of `from` and `to`: previous-week, previous-month,
+                previous-quarter, previous-year.
         """
         result: types.ReportDocument = await self._asks(
             "GET",
@@ -3159,6 +3165,7 @@ class AsyncReports(AsyncAsking):
                 "job": job,
                 "slo": slo,
                 "table": table,
+                "period": period,
             },
         )
         return result

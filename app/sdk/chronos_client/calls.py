@@ -1390,6 +1390,7 @@ class Executions(Asking):
             "-attempts",
         ]
         | None = None,
+        tag: Sequence[str] | None = None,
     ) -> Pages[types.Execution, types.Executions]:
         """List runs, newest first. Open runs come before finished ones.
 
@@ -1406,6 +1407,7 @@ class Executions(Asking):
             ids: Only these runs, separated by commas.
             steps: Include the inline steps of workflows.
             sort: The order of finished runs. A minus sign means descending.
+            tag: Only runs whose job had all these tags, as `key:value` or `key`.
         """
         return Pages(
             self._asks,
@@ -1422,6 +1424,7 @@ class Executions(Asking):
                 "ids": ids,
                 "steps": steps,
                 "sort": sort,
+                "tag": tag,
             },
             "executions",
         )
@@ -3089,6 +3092,7 @@ class Reports(Asking):
         job: str | None = None,
         slo: float | None = None,
         table: str | None = None,
+        period: str | None = None,
     ) -> types.ReportDocument:
         """Generate a report from this node's run history, which lags by a few seconds at most.
 
@@ -3107,6 +3111,8 @@ class Reports(Asking):
             slo: Target fraction of successful runs, above 0 and below 1. Defaults to 0.99.
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
+            period: A calendar period instead of `from` and `to`: previous-week, previous-month,
+                previous-quarter, previous-year.
         """
         result: types.ReportDocument = self._asks(
             "GET",
@@ -3121,6 +3127,7 @@ class Reports(Asking):
                 "job": job,
                 "slo": slo,
                 "table": table,
+                "period": period,
             },
         )
         return result

@@ -8009,7 +8009,7 @@ class Replayed(TypedDict):
 
 
 class Report(TypedDict):
-    """A list of saved queries that can be viewed as a dashboard, exported and scheduled."""
+    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
 
     kind: str
     version: int
@@ -8063,10 +8063,15 @@ class ReportKinds(TypedDict):
 
 
 class ReportPart(TypedDict):
-    """One saved query in a report. Consecutive parts with the same title share a section."""
+    """A saved query or a view of runs in a report.
 
-    query: str
+    Consecutive queries with the same title and without a size share a section.
+    """
+
+    query: NotRequired[str]
     """A saved query in the report's namespace, or a built-in one."""
+    view: NotRequired[RunView | None]
+    """A chart from the Explore page, instead of a query."""
     parameters: NotRequired[dict[str, str | int | float | bool | None]]
     """Values for the query's parameters."""
     show: NotRequired[Literal["all", "table", "chart", "figures"]]
@@ -8081,10 +8086,14 @@ class ReportPart(TypedDict):
     """The number of rows shown. Workbooks, CSV and Parquet have all."""
     leading: NotRequired[bool]
     """Whether readers see it before the others. JSON keeps the listed order."""
+    width: NotRequired[int | None]
+    """The tile's width, in a grid of 12 columns."""
+    height: NotRequired[int | None]
+    """The height of its chart, in pixels."""
 
 
 class ReportRequest(TypedDict):
-    """A list of saved queries that can be viewed as a dashboard, exported and scheduled."""
+    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
 
     name: str
     namespace: NotRequired[str]
@@ -8115,7 +8124,7 @@ class ReportToWrite(TypedDict):
     kind: str
     """Type of report, such as weekly. GET /api/v1/reports lists the types."""
     span: NotRequired[str]
-    """Length of the period that the report covers."""
+    """The period: a duration, or previous-week, -month, -quarter or -year."""
     namespace: NotRequired[str]
     """Report only on jobs in this namespace."""
     job: NotRequired[str]
