@@ -50,10 +50,14 @@ def render(console: Console) -> None:
                 f"Only {plain(linked[name])}",
                 icon=":material/close:",
                 key=f"clear_{name}",
-                on_click=st.query_params.pop,
-                args=(name, None),
+                on_click=_clear_filter,
+                args=(name,),
             )
         st.space("stretch")
         if status not in OPEN:  # the history has only finished runs
             open_in_sql(console, runs.sql(console))
     run_table(console, runs)
+
+
+def _clear_filter(name: str) -> None:
+    st.query_params.pop(name, None)

@@ -185,7 +185,7 @@ class _Plot:
                         strokeColor=color,
                         strokeWidth=1.2,
                         strokeLineJoin=1,
-                        strokeDashArray=[2, 2] if is_faint else None,
+                        strokeDashArray=[2, 2] if is_faint else [],
                     )
                 )
             if chart.shape == "points" or (len(tops) <= MARKERS_MAX and not chart.dots):
