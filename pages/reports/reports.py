@@ -113,7 +113,7 @@ def _on_demand_report(console: Console) -> None:
     }
     if (linked := st.query_params.pop(DASHBOARD, None)) in kinds:
         st.session_state["report"] = linked
-    top = st.container(horizontal=True, horizontal_alignment="distribute")
+    top = st.container(horizontal=True, vertical_alignment="center")
     if len(names) > BUTTONS_MAX:
         kind = top.selectbox("Report", names, width=420, **options)
     else:
@@ -121,6 +121,7 @@ def _on_demand_report(console: Console) -> None:
     if explanation := kinds[kind]["explanation"]:
         st.caption(plain(explanation))
     params, period = _parameters(console, kind)
+    top.space("stretch")
     if top.button("Schedule report", icon=":material/schedule:"):
         chosen = {
             f"writes_{name}": str(params.get(name) or "")

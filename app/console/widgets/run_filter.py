@@ -144,7 +144,9 @@ def open_in_sql(
 
 def links_row() -> Any:
     """Return the container for the links below a chart."""
-    return st.container(horizontal=True, horizontal_alignment="right", gap="xsmall")
+    return st.container(
+        horizontal=True, horizontal_alignment="right", vertical_alignment="center", gap="xsmall"
+    )
 
 
 def run_links(
