@@ -82,13 +82,15 @@ def cell(value: Any) -> str:
 
     >>> cell(None), cell(True), cell(2 / 3), cell({"a": "b"}), cell("a\nb")
     ('-', 'yes', '0.666667', 'a=b', 'a b')
+    >>> cell(3144081.0), cell(999999.7)
+    ('3144081', '1000000')
     """
     if value is None or value == "":
         return "-"
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, float):
-        return f"{value:.6g}"
+        return f"{value:.0f}" if 1e5 <= abs(value) < 1e21 else f"{value:.6g}"
     if isinstance(value, Mapping):
         value = ",".join(f"{key}={text}" for key, text in value.items())
     text = " ".join(str(value).split())
