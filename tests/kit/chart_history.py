@@ -57,4 +57,4 @@ class ChartHistory:
         return self
 
     def run(self, sql):
-        return orjson.loads(encode(self._db.sql(sql).to_arrow_table(), "json", is_utc=True))
+        return orjson.loads(encode(self._db.sql(sql).to_arrow_table(), "json"))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import io
 import math
 from base64 import b64encode
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
@@ -26,18 +26,19 @@ CHUNK_BYTES: Final = 4 * 1024 * 1024
 """Approximate size of the Arrow data in one chunk of a file, and in one Parquet row group."""
 
 
-def encode(table: pa.Table, kind: str, *, is_utc: bool = True) -> bytes:
+def encode(table: pa.Table, kind: str, *, local: Container[int] = ()) -> bytes:
     """Encode a result table in the format `kind`.
 
-    JSON is an array of row arrays. Its timestamps end in Z if they have a zone, or with `is_utc`.
+    JSON is an array of row arrays. Its timestamps end in Z, except those without a zone in the
+    columns at the positions `local`.
     """
     if kind != "json":
         return b"".join(encode_chunks(table.schema, table.to_batches(), kind))
-    return orjson.dumps(list(_json_rows(table, is_utc)))
+    return orjson.dumps(list(_json_rows(table, local)))
 
 
 def encode_chunks(
-    schema: pa.Schema, batches: Iterable[pa.RecordBatch], kind: str, *, is_utc: bool = True
+    schema: pa.Schema, batches: Iterable[pa.RecordBatch], kind: str, *, local: Container[int] = ()
 ) -> Iterator[bytes]:
     """Encode batches as consecutive parts of one JSON, CSV, Arrow or Parquet file.
 
@@ -46,7 +47,7 @@ def encode_chunks(
     if kind == "objects":
         names, separator = distinct_names(schema.names), b"["
         for batch in _resize(batches):
-            objects = [dict(zip(names, row, strict=True)) for row in _json_rows(batch, is_utc)]
+            objects = [dict(zip(names, row, strict=True)) for row in _json_rows(batch, local)]
             yield separator + orjson.dumps(objects)[1:-1]
             separator = b","
         yield b"]" if separator == b"," else b"[]"
@@ -74,9 +75,12 @@ def encode_chunks(
     yield sink.getvalue()
 
 
-def _json_rows(table: pa.Table | pa.RecordBatch, is_utc: bool) -> Iterator[tuple[Any, ...]]:
+def _json_rows(
+    table: pa.Table | pa.RecordBatch, local: Container[int]
+) -> Iterator[tuple[Any, ...]]:
     columns = (
-        [_json_value(value, is_utc) for value in _python_values(column)] for column in table.columns
+        [_json_value(value, index not in local) for value in _python_values(column)]
+        for index, column in enumerate(table.columns)
     )
     return zip(*columns, strict=True)
 

@@ -13,7 +13,7 @@ import resource
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -31,6 +31,7 @@ from engine.core.system.limits import limit_memory
 from engine.history.export.manifest import live_paths
 from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.retention.query_days import days_read, placeholder_files, scans_attempts
+from engine.history.sandbox.local_times import local_columns
 from engine.history.sandbox.parameters import bind_parameters as bound_values
 from engine.history.sandbox.plan import plan_document
 from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, QueryRequest, read_frame, write_frame
@@ -38,7 +39,7 @@ from engine.history.sandbox.published import PublishedTables, tables_read
 from engine.history.sandbox.result_formats import encode, encode_chunks
 from engine.history.sandbox.validation import ValidatedQuery, sql_error, validate_sql
 from engine.history.storage.schema import ATTEMPTS, STEPS
-from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED
+from engine.history.storage.views import COMPUTED, PUBLISHED
 
 ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
 FILES_MAX: Final = 256
@@ -161,20 +162,19 @@ class Worker:
             if days or computed or request.limit is None:
                 files = sorted(tables_read(query.tables, request))
                 return {"needs": {"days": days, "computed": computed, "files": files}}, b""
-        # Times without a zone are UTC in the stored tables. From views, they are local times.
-        is_utc = bool(query.tables & (EXPORTED.keys() | {STEPS.name})) or not query.tables
         with (
             self.tables.database(query, request) as (cursor, _),
             _locating_errors(cursor, query.sql, values),
         ):
             if request.explain:
                 return _explain(cursor, query.sql, values, request.explain == "analyze")
+            local = local_columns(cursor, query, values)
             result = cursor.sql(query.sql, params=values or None)  # execute() would not stream
             if request.limit is not None:
-                return _fetch(result, request.limit, request.format, is_utc=is_utc)
+                return _fetch(result, request.limit, request.format, local=local)
             assert send_chunk is not None
             reader: Any = result.to_arrow_reader(BATCH_ROWS)
-            for chunk in encode_chunks(reader.schema, reader, request.format, is_utc=is_utc):
+            for chunk in encode_chunks(reader.schema, reader, request.format, local=local):
                 signal.alarm(0)  # sending waits for the client
                 send_chunk(chunk)
                 signal.alarm(self._alarm_s)
@@ -245,7 +245,7 @@ def _explain(
 
 
 def _fetch(
-    result: duckdb.DuckDBPyRelation, limit: int, kind: str, *, is_utc: bool
+    result: duckdb.DuckDBPyRelation, limit: int, kind: str, *, local: Container[int]
 ) -> tuple[dict[str, Any], bytes]:
     types = [
         {"name": name, "type": str(kind)}
@@ -267,7 +267,7 @@ def _fetch(
             truncated = True
             break
     header = {"columns": types, "row_count": rows, "truncated": truncated}
-    return header, encode(pa.Table.from_batches(batches, reader.schema), kind, is_utc=is_utc)
+    return header, encode(pa.Table.from_batches(batches, reader.schema), kind, local=local)
 
 
 def _is_vanished(error: Exception) -> bool:
