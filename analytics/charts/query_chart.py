@@ -3,113 +3,119 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
 from analytics.charts.colors import series_colors
-from analytics.charts.query_options import (
-    GROUPS_MAX,
-    NO_CHART,
-    ChartOptions,
-    default_axes,
-    default_kind,
-    is_time,
-)
-from analytics.reports.document import Axis, Chart, Column, Shape, Unit
-from engine.core.errors import InvalidDocument, Problem
+from analytics.charts.query_options import NO_CHART, complete_options, numeric_columns, y_columns
+from analytics.charts.query_summary import ROWS_MAX, Points, QuerySummary, RunQuery
+from analytics.reports.document import Axis, Chart, Column, Shape
+from analytics.reports.query import INFINITE_YEARS, QueryResult, is_time, result_table
+from engine.model.kinds.query import QueryChart, QueryColumn
+from engine.model.parameter import as_subquery
 
-SHAPES: Final[dict[str, Shape]] = {"bar": "bars", "line": "line", "area": "area", "point": "points"}
-INFINITE_YEARS: Final = ("0001", "9999")
-"""The years that stand for `-infinity` and `infinity` in a result."""
-
-Columns = Mapping[str, Sequence[Any]]
-"""The values of each column of a result, by name."""
+SHAPES: Final[dict[str, Shape]] = {
+    "bar": "bars",
+    "grouped_bar": "grouped_bars",
+    "histogram": "bars",
+    "line": "line",
+    "area": "area",
+    "point": "points",
+}
+STACKED: Final = ("bar", "area", "histogram")
 
 
 def query_charts(
-    columns: Sequence[Mapping[str, str]],
-    rows: Sequence[Sequence[Any]],
-    options: ChartOptions,
-    formats: Sequence[Column] = (),
+    run: RunQuery,
+    sql: str,
+    options: QueryChart | None,
+    formats: Sequence[QueryColumn] = (),
+    *,
+    result: QueryResult | None = None,
+    limit: int | None = None,
 ) -> tuple[Chart, ...]:
-    """Return the chart of a result, one for each panel, or none if there is nothing to draw.
+    """Return the chart of a query's whole result: one for each panel, or none without values.
 
-    `options.y` may name several columns, separated by commas. `formats` have titles and units.
+    Args:
+        run: runs untrusted SQL with the query's parameters.
+        sql: the query.
+        options: how to draw it. By default, they are chosen from the result.
+        formats: the titles and units of its columns.
+        result: the query's result, if the caller has it already.
+        limit: draws only this many of the first rows.
 
     Raises:
         InvalidDocument: the options name a column that does not exist or cannot be drawn.
     """
-    if options.kind == NO_CHART or not rows:
+    result = result or run(sql)
+    if not result.rows:
         return ()
-    types = {column["name"]: column["type"] for column in columns}
-    values = {column["name"]: [row[i] for row in rows] for i, column in enumerate(columns)}
-    numbers = [name for name in types if _is_numeric(values[name])]
-    if options == ChartOptions() and (not numbers or len(types) < 2):
+    is_large = not limit and (result.truncated or len(result.rows) > ROWS_MAX)
+    result = result._replace(rows=result.rows[: limit or ROWS_MAX], truncated=is_large)
+    summaries = [column.name for column in formats if column.unit == "summary"]
+    options = complete_options(options or QueryChart(), result, summaries)
+    if options == NO_CHART:
         return ()
-    heights = [options.y] if options.y in values else [y.strip() for y in options.y.split(",")]
-    for height in heights:
-        _check(options._replace(y=height), values, numbers)
-    x, y, color = default_axes(types, numbers)
-    x = options.x or x
-    y = heights[0] or next((name for name in (y, *numbers) if name != x), y)
-    if options.x or options.color or not color or _count(values[color]) > GROUPS_MAX:
-        color = options.color
-    shape = SHAPES[options.kind or default_kind(types[x])]
-    axis: Axis = "time" if is_time(types[x]) else "number" if x in numbers else "category"
-    titles = {name: name for name in types} | {column.name: column.title for column in formats}
-    unit: Unit = next((column.unit for column in formats if column.name == y), "exact")
+    columns = {c.name: c for c in result_table("", "", result._replace(rows=[]), formats).columns}
+    axis: Axis = "number" if options.x in numeric_columns(result) else "category"
+    if any(c["name"] == options.x and is_time(c["type"]) for c in result.columns):
+        axis = "time"
+    if not (is_large or options.aggregate):
+        rows = [dict(zip(columns, row, strict=True)) for row in result.rows]
+        points = [
+            (row[options.x], row[y], row.get(options.color), row.get(options.panels), index)
+            for index, y in enumerate(y_columns(options.y, columns))
+            for row in rows
+        ]
+        return _charts(Points(points), options, columns, axis)
+    source = f"FROM {as_subquery(sql)} LIMIT {limit}" if limit else sql
+    summary = QuerySummary(run, source, result, options, axis)
+    if options.kind == "histogram":
+        return _charts(summary.histogram(columns[options.x].unit), options, columns, "category")
+    if options.aggregate or options.kind in STACKED:
+        return _charts(summary.aggregated(options.aggregate or "total"), options, columns, axis)
+    return _charts(summary.extremes(), options, columns, axis)
+
+
+def _charts(
+    points: Points, options: QueryChart, columns: Mapping[str, Column], axis: Axis
+) -> tuple[Chart, ...]:
+    heights = [columns[y] for y in y_columns(options.y, columns)] or [Column("rows", "Rows")]
     panels: dict[str, list[tuple[Any, str, float]]] = defaultdict(list)
     color_keys: dict[str, str] = {}
-    for height in heights if options.y else [y]:
-        for index, (x_value, y_value) in enumerate(zip(values[x], values[height], strict=True)):
-            key = _label(values[color][index]) if color else height
-            name = key if color else titles[height]
-            color_keys[name] = key
-            is_infinite = axis == "time" and str(x_value).startswith(INFINITE_YEARS)
-            if x_value is not None and y_value is not None and not is_infinite:
-                panel = (
-                    options.panels and f", {options.panels} {_label(values[options.panels][index])}"
-                )
-                panels[panel].append((x_value, name, y_value))
+    for x, value, color, panel, index in points.rows:
+        name = _label(color) if options.color else heights[index].title
+        color_keys[name] = name if options.color else heights[index].name
+        is_infinite = axis == "time" and str(x).startswith(INFINITE_YEARS)
+        if x is not None and value is not None and not is_infinite:
+            panels[options.panels and f", {options.panels} {_label(panel)}"].append(
+                (x, name, value)
+            )
     colors = series_colors(color_keys.values())
-    subject = " and ".join(titles[height] for height in (heights if options.y else [y]))
+    subject = " and ".join(height.title for height in heights)
+    if options.aggregate and options.y:
+        subject = f"{options.aggregate.capitalize()} of {subject}"
+    groups = " and ".join(filter(None, (columns[options.x].title.lower(), options.color)))
     charts = []
-    for panel, points in panels.items():
-        labels, series = _pivot(points, axis, is_stacked=shape in ("bars", "area"))
+    for panel, own in panels.items():
+        bins = [(label, own[0][1], 0.0) for label in points.labels]
+        labels, series = _pivot(bins + own, axis, is_stacked=options.kind in STACKED)
         charts.append(
             Chart(
-                title=f"{subject} by {titles[x].lower()}{f' and {color}' if color else ''}{panel}",
-                shape=shape,
-                unit=unit,
+                title=f"{subject} by {groups}{panel}",
+                shape=SHAPES[options.kind],
+                unit=heights[0].unit,
                 labels=labels,
                 series=series,
                 tones=(),
                 colors=tuple(colors[color_keys[name]] for name in series),
                 axis=axis,
+                edges=points.edges,
+                note=points.note,
             )
         )
     return tuple(charts)
-
-
-def _check(options: ChartOptions, values: Columns, numbers: Sequence[str]) -> None:
-    problems = []
-    for field in ("x", "y", "color", "panels"):
-        name = getattr(options, field)
-        if name and name not in values:
-            reason = f"the result has no column named {name[:60]!r}"
-            problems.append(Problem(f"chart.{field}", reason, "one of " + ", ".join(values)))
-        elif name and field == "y" and name not in numbers:
-            reason = f"the column {name[:60]!r} has no numbers"
-            problems.append(Problem("chart.y", reason, "choose a numeric column"))
-        elif name and field in ("color", "panels") and _count(values[name]) > GROUPS_MAX:
-            reason = f"the column {name[:60]!r} has more than {GROUPS_MAX} distinct values"
-            problems.append(Problem(f"chart.{field}", reason, "choose a column with fewer values"))
-    if not numbers and not problems:
-        hint = f"select a numeric column, or use the chart kind {NO_CHART}"
-        problems.append(Problem("chart", "the result has no numbers to draw", hint))
-    if problems:
-        raise InvalidDocument(problems)
 
 
 def _pivot(
@@ -132,15 +138,6 @@ def _pivot(
     names = dict.fromkeys(name for _, name, _ in points)
     series = {name: tuple(slot.get(name) for slot in slots.values()) for name in names}
     return tuple(label for label, _ in slots), series
-
-
-def _is_numeric(values: Iterable[Any]) -> bool:
-    types = {type(value) for value in values if value is not None}
-    return bool(types) and types <= {int, float}
-
-
-def _count(values: Iterable[Any]) -> int:
-    return len({_label(value) for value in values if value is not None})
 
 
 def _label(value: Any) -> str:

@@ -1,56 +1,93 @@
-"""The options of a chart of an SQL result, and their defaults, for the console and reports."""
+"""Checks the options of a query's chart against its result, and chooses their defaults."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+import re
+from collections.abc import Collection, Iterable
+from typing import Any, Final
 
-KINDS: Final = ("bar", "line", "area", "point")
-NO_CHART: Final = "none"
+from analytics.reports.query import QueryResult, is_time
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.kinds.query import QueryChart
+
+NO_CHART: Final = QueryChart(kind="none")
 GROUPS_MAX: Final = 20
-"""Most distinct values that a column may have to be readable as a colour or a panel."""
+"""Most distinct values that a column may have to be readable as a color or a panel."""
+_NUMERIC_TYPE: Final = re.compile(r"U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|FLOAT|DOUBLE|DECIMAL\(.*\)")
 
 
-class ChartOptions(NamedTuple):
-    """The type of a query's chart, and the columns that it shows.
-
-    Empty fields are chosen from the result. Once `x` is given, no `color` means a single series.
-    """
-
-    kind: str = ""
-    x: str = ""
-    y: str = ""
-    color: str = ""
-    panels: str = ""
-
-
-def is_time(column_type: str) -> bool:
-    """Return whether a DuckDB type is a date or a timestamp."""
-    return column_type.startswith(("TIMESTAMP", "DATE")) and not column_type.endswith("]")
-
-
-def default_kind(type_of_x: str) -> str:
-    """Return the default chart type: a line for a time axis, and bars for any other.
-
-    >>> default_kind("TIMESTAMP"), default_kind("VARCHAR")
-    ('line', 'bar')
-    """
-    return "line" if is_time(type_of_x) else "bar"
-
-
-def default_axes(types: Mapping[str, str], numbers: Sequence[str]) -> tuple[str, str, str | None]:
-    """Return the default columns for a chart's x axis, y axis and colour.
+def complete_options(
+    options: QueryChart, result: QueryResult, ignored: Collection[str] = ()
+) -> QueryChart:
+    """Return a chart's options with their defaults. A chart that counts rows has no `y`.
 
     The x axis is the first time column, or else the first text column. The next text column is the
-    colour.
+    color. The `ignored` columns are never chosen.
 
-    >>> default_axes({"week": "DATE", "job": "VARCHAR", "p50": "DOUBLE"}, ["p50"])
-    ('week', 'p50', 'job')
-    >>> default_axes({"job": "VARCHAR", "runs": "BIGINT"}, ["runs"])
-    ('job', 'runs', None)
+    Raises:
+        InvalidDocument: the options name a column that does not exist or cannot be drawn.
     """
-    times = [name for name, kind in types.items() if is_time(kind)]
-    texts = [name for name in types if name not in numbers and name not in times]
-    x = next(iter([*times, *texts, *types]))
-    y = next((name for name in numbers if name != x), numbers[0])
-    return x, y, next((name for name in texts if name != x), None)
+    values = {c["name"]: [row[i] for row in result.rows] for i, c in enumerate(result.columns)}
+    types = {c["name"]: c["type"] for c in result.columns if c["name"] not in ignored}
+    numbers = [name for name in numeric_columns(result) if name in types]
+    is_automatic = not options.model_dump(exclude_defaults=True)
+    if options.kind == "none" or not types or (is_automatic and (not numbers or len(types) < 2)):
+        return NO_CHART
+    times = [name for name in types if is_time(types[name])]
+    texts = [name for name in types if name not in (*numbers, *times)]
+    default_x = [*times, *texts, *types][0]
+    x, color, aggregate = options.x or default_x, options.color, options.aggregate
+    candidates = [name for name in numbers if name != default_x][:1] + numbers
+    y = options.y or next((name for name in candidates if name != x), x)
+    if options.kind == "histogram":
+        x, aggregate = options.x or options.y or next(iter(numbers), x), "count"
+    text = next((name for name in texts if name != x), "")
+    if text and not (options.x or color or group_problems("color", text, values[text])):
+        color = text
+    y = "" if aggregate == "count" else y
+    problems = []
+    heights = (("y", name) for name in y_columns(y, types))
+    for field, name in (("x", x), *heights, ("color", color), ("panels", options.panels)):
+        needs_numbers = field == "y" or (field == "x" and options.kind == "histogram")
+        if name and name not in types:
+            reason = f"the result has no column named {name[:60]!r}"
+            problems.append(Problem(f"chart.{field}", reason, "one of " + ", ".join(types)))
+        elif needs_numbers and name not in numbers:
+            reason = f"the column {name[:60]!r} has no numbers"
+            problems.append(Problem(f"chart.{field}", reason, "choose a numeric column"))
+        elif name and field in ("color", "panels"):
+            problems += group_problems(field, name, values[name])
+    if problems:
+        raise InvalidDocument(problems)
+    kind = options.kind or ("line" if x in times else "bar")
+    return QueryChart(kind=kind, x=x, y=y, color=color, panels=options.panels, aggregate=aggregate)
+
+
+def numeric_columns(result: QueryResult) -> list[str]:
+    """Return the columns that have numbers, or may have some after a truncated result's rows."""
+    return [
+        column["name"]
+        for index, column in enumerate(result.columns)
+        if {type(row[index]) for row in result.rows} - {type(None)}
+        in ({int}, {float}, {int, float})
+        or (result.truncated and _NUMERIC_TYPE.fullmatch(column["type"]))
+    ]
+
+
+def y_columns(y: str, names: Iterable[str]) -> list[str]:
+    """Split a list of columns at the commas that are not part of a name.
+
+    >>> y_columns("round(a, 1), b", ["round(a, 1)"])
+    ['round(a, 1)', 'b']
+    """
+    known = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    pairs = re.findall(rf"\s?({known})(?:,|$)|([^,]+)", y)
+    return [name or other.strip() or other for name, other in pairs]
+
+
+def group_problems(field: str, column: str, values: Iterable[Any]) -> list[Problem]:
+    """Return a problem if a column has too many values for a chart's `color` or `panels`."""
+    if len({str(value) for value in values if value is not None}) <= GROUPS_MAX:
+        return []
+    reason = f"the column {column[:60]!r} has more than {GROUPS_MAX} distinct values"
+    return [Problem(f"chart.{field}", reason, "choose a column with fewer values")]

@@ -10,9 +10,17 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 
-from analytics.charts.query_chart import INFINITE_YEARS, query_charts
-from analytics.charts.query_options import ChartOptions, is_time
-from analytics.reports.document import Cell, Column, Figure, Report, Section, Table, Unit, table
+from analytics.reports.document import (
+    Cell,
+    Chart,
+    Column,
+    Figure,
+    Report,
+    Section,
+    Table,
+    Unit,
+    table,
+)
 from analytics.reports.wording import comparison_note
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
@@ -20,6 +28,8 @@ from engine.model.kinds.query import QueryColumn
 
 EXACT_INTEGER_MAX: Final = 2**53
 """Larger integers are written as text, because a spreadsheet would round them."""
+INFINITE_YEARS: Final = ("0001", "9999")
+"""The years that stand for `-infinity` and `infinity` in a result."""
 _UNITS: Final[dict[str, Unit]] = {unit: unit for unit in get_args(Unit)}
 
 _ZONE_CONVERSION: Final = re.compile(r"\bAT\s+TIME\s+ZONE\b|\btimezone\s*\(", re.IGNORECASE)
@@ -37,14 +47,19 @@ class QueryResult(NamedTuple):
     as_of: str
 
 
-def query_report(
-    title: str, sql: str, parameters: Mapping[str, Any], result: QueryResult, chart: ChartOptions
-) -> Report:
-    """Build the report of one query. A truncated result is marked in the title and the summary.
+def is_time(column_type: str) -> bool:
+    """Return whether a DuckDB type is a date or a timestamp."""
+    return column_type.startswith(("TIMESTAMP", "DATE")) and not column_type.endswith("]")
 
-    Raises:
-        InvalidDocument: the result cannot be drawn as `chart` specifies.
-    """
+
+def query_report(
+    title: str,
+    sql: str,
+    parameters: Mapping[str, Any],
+    result: QueryResult,
+    charts: tuple[Chart, ...],
+) -> Report:
+    """Build the report of one query. A truncated result is marked in the title and the summary."""
     count = counted(len(result.rows), "row")
     summary, table_title = f"The query returned {count}.", count
     if result.truncated:
@@ -55,7 +70,7 @@ def query_report(
         )
     section = Section(
         title="Result",
-        charts=query_charts(result.columns, result.rows, chart),
+        charts=charts,
         tables=(result_table("result", table_title, result),),
     )
     return Report(

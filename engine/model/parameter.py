@@ -80,6 +80,16 @@ def names_in(sql: str) -> list[str]:
     return list(dict.fromkeys(name.lower() for name in names if name))
 
 
+def as_subquery(sql: str) -> str:
+    r"""Return a statement in parentheses, without its semicolon.
+
+    >>> as_subquery("SELECT ';'; -- done")
+    "(\nSELECT ';' -- done\n)"
+    """
+    tokens = re.compile(rf"\b[Ee]'(?:[^'\\]|\\.|'')*' | {_TOKENS.pattern} | ;", _TOKENS.flags)
+    return "(\n" + tokens.sub(lambda token: token[0].removesuffix(";"), sql) + "\n)"
+
+
 def infer_parameter_type(value: Given) -> ParameterType:
     """Infer a parameter's type from its value, recognizing dates and times in strings.
 

@@ -127,13 +127,7 @@ def _open_button(query: types.Query) -> None:
 
 
 @st.dialog("Save query")
-def save_dialog(
-    console: Console,
-    sql: str,
-    values: dict[str, Any],
-    query: types.Query | None,
-    chart: types.QueryChart | None,
-) -> None:
+def save_dialog(console: Console, fields: dict[str, Any], query: types.Query | None) -> None:
     """Ask for a name, and save the query with its parameters and chart."""
     editable = query if query and not query["built_in"] else None
     name = st.text_input(
@@ -147,24 +141,14 @@ def save_dialog(
     )
     if not st.button("Save", type="primary", key="save_it"):
         return
-    parameters: list[Any] = [
-        {"name": key, "type": value["type"], "default": value["value"] or None}
-        if isinstance(value, dict)
-        else {"name": key, "default": None if value == "" else value}
-        for key, value in values.items()
-    ]
-    document: types.QueryRequest = {
+    document: Any = fields | {
         "name": name,
         "namespace": console.default_namespace_for("query:update"),
-        "sql": sql,
-        "parameters": parameters,
         "title": title,
         "description": description,
-        "chart": chart,
     }
     if editable and editable["name"] == name:
-        document["namespace"], document["chart"] = editable["namespace"], chart or editable["chart"]
-        document["columns"] = editable.get("columns", [])
+        document["namespace"] = editable["namespace"]
         write = partial(
             console.client.queries.update, ref_of(editable), if_match=editable["version"]
         )

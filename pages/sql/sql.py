@@ -21,6 +21,7 @@ from pages.sql import library
 from pages.sql.editor import TEXT, sql_editor
 from pages.sql.library import FILLED_WITH, LINK, QUERY
 from pages.sql.query_result import query_result_card
+from pages.sql.result_chart import CHOSEN
 from pages.sql.tables import describe_tables, table_browser
 
 if TYPE_CHECKING:
@@ -43,7 +44,7 @@ LINK_MAX: Final = 2_000
 
 def render(console: Console) -> None:
     with header("SQL", "Query the run history in DuckDB's SQL dialect. Times are in UTC."):
-        pass
+        st.button("New query", icon=":material/add:", on_click=_new_query)
     editor_tab, saved_tab = st.tabs(
         [library.EDITOR, library.SAVED], key=library.TAB, bind="query-params"
     )
@@ -54,6 +55,15 @@ def render(console: Console) -> None:
     else:
         with editor_tab:
             _editor_tab(console, saved)
+
+
+def _new_query() -> None:
+    """Empty the editor, and forget the open query with its result and chart."""
+    st.session_state.update({TEXT: "", ASK: "", library.TAB: library.EDITOR})
+    for key in (REQUEST, CHOSEN, FILLED_WITH, QUESTION_RESULT):
+        st.session_state.pop(key, None)
+    st.query_params.pop(QUERY, None)
+    _forget_link()
 
 
 def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
@@ -71,14 +81,18 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
         toolbar = st.container(horizontal=True, vertical_alignment="center")
         with st.container(horizontal=True):
             values = _parameters(sql, query)
+        if st.session_state.pop(library.RUN_NOW, False):
+            is_submitted, st.session_state[CHOSEN] = True, {}
         with toolbar:
-            is_submitted |= st.session_state.pop(library.RUN_NOW, False)
             _buttons(console, sql, values, query, is_submitted=is_submitted)
         if REQUEST in st.session_state:
             _progress(console)
             _outcome(console)
         elif not query:
             library.sample_queries(saved)
+        with toolbar:  # after the result, whose controls choose the chart
+            if st.button("Save", icon=":material/save:"):
+                library.save_dialog(console, query_document(sql, values, query), query)
     with right:
         _recent()
         table_browser(console)
@@ -104,7 +118,8 @@ def _ask(console: Console) -> None:
         "Ask in your own words",
         key=ASK,
         bind="query-params",
-        placeholder="which jobs failed last night?",
+        placeholder="Ask in your own words: which jobs failed last night?",
+        label_visibility="collapsed",
     )
     question = st.session_state[ASK].strip()
     if not question:
@@ -189,8 +204,6 @@ def _buttons(
         "Explain", icon=":material/account_tree:", help="Show the query plan without running it"
     )
     analyze = st.button("Analyze", icon=":material/timer:", help="Run the query and show its plan")
-    if st.button("Save", icon=":material/save:"):
-        library.save_dialog(console, sql, values, query, _shown_chart(sql))
     if not (run or plan or analyze or is_submitted):
         return
     if not sql.strip():
@@ -200,13 +213,23 @@ def _buttons(
     _start(console, sql, {"parameters": values, "explain": plan, "analyze": analyze}, query)
 
 
-def _shown_chart(sql: str) -> types.QueryChart | None:
-    """Return the chart that is shown, if it belongs to this query."""
-    request = st.session_state.get(REQUEST, {})
-    chart = request.get("shown_chart") if request.get("sql") == sql else None
-    if chart is None:
-        return None
-    return {"kind": chart.kind, "x": chart.x, "y": chart.y, "color": chart.color}
+def query_document(sql: str, values: dict[str, Any], query: types.Query | None) -> dict[str, Any]:
+    """Return the editor's query with the chart on the screen, as the fields of a saved query."""
+    shown = st.session_state.get(REQUEST, {})
+    if shown.get("sql") != sql:  # the result on the screen is that of other SQL
+        shown = query or {}
+    names = {column["name"] for column in shown.get("answer", {}).get("columns", ())}
+    return {
+        "sql": sql,
+        "parameters": [
+            {"name": name, "type": value["type"], "default": value["value"] or None}
+            if isinstance(value, dict)
+            else {"name": name, "default": None if value == "" else value}
+            for name, value in values.items()
+        ],
+        "chart": shown.get("chart"),
+        "columns": [c for c in shown.get("columns", ()) if c["name"] in names or not names],
+    }
 
 
 def _start(console: Console, sql: str, options: types.QueryRun, query: types.Query | None) -> None:
@@ -217,6 +240,8 @@ def _start(console: Console, sql: str, options: types.QueryRun, query: types.Que
         "sql": sql,
         "parameters": options["parameters"],
         "chart": query["chart"] if query else None,
+        "columns": query.get("columns", []) if query else [],
+        "is_saved": is_unchanged,
         "name": query["name"] if query and is_unchanged else "query",
         "title": query["title"] if query and is_unchanged else "",
     }

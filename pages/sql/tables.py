@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 import streamlit as st
 
@@ -10,6 +10,9 @@ from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
+
+MAIN_TABLES: Final = ("runs", "jobs", "named_runs", "run_metrics", "anomalies", "costs", "work")
+"""These are listed first, and the others in alphabetical order."""
 
 
 def describe_tables(console: Console, *, statistics: bool = False) -> list[dict[str, Any]]:
@@ -24,8 +27,9 @@ def describe_tables(console: Console, *, statistics: bool = False) -> list[dict[
 def table_browser(console: Console) -> None:
     """List the tables. An expanded table shows its size, its columns and sample values."""
     with card("Tables", key="schema"):
-        tables = enumerate(describe_tables(console))
-        for index, table in sorted(tables, key=lambda entry: entry[1]["name"] != "runs"):
+        tables = describe_tables(console)
+        order = [*MAIN_TABLES, *sorted(table["name"] for table in tables)]
+        for index, table in sorted(enumerate(tables), key=lambda e: order.index(e[1]["name"])):
             expander = st.expander(table["name"], key=f"table_{table['name']}", on_change="rerun")
             if expander.open:
                 with expander:

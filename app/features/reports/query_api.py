@@ -10,7 +10,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from analytics.charts.query_options import ChartOptions
+from analytics.charts.query_chart import query_charts
 from analytics.reports.query import QueryResult, query_report
 from app.api.body import read_model
 from app.api.deps import services_of
@@ -19,6 +19,7 @@ from app.api.problems import invalid
 from app.api.routing import ApiRouter
 from app.features.reports.api import report_file
 from app.features.reports.wiring import reporter
+from app.features.sql.chart_api import run_for_chart
 from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.report_limits import REPORT_ROWS_MAX
@@ -78,14 +79,17 @@ async def export_sql_report(request: Request) -> Response:
         hint = "request CSV or Parquet for all rows, or set a limit to export the first ones"
         raise invalid("sql", reason, hint)
     as_of = rfc3339(result.as_of_us or None) or ""
-    report = await run_in_threadpool(
-        query_report,
-        body.title,
-        query.sql,
-        query.parameters,
-        QueryResult(distinct_columns(result.columns), result.rows or [], result.truncated, as_of),
-        ChartOptions(**body.chart.model_dump()) if body.chart else ChartOptions(),
+    rows = QueryResult(distinct_columns(result.columns), result.rows or [], result.truncated, as_of)
+    draw = partial(query_charts, partial(run_for_chart, services, query), query.sql, body.chart)
+    has_longer_chart = result.truncated and body.chart_all_rows
+    charts = await run_in_own_thread(
+        draw if has_longer_chart else partial(draw, result=rows, limit=result.row_count)
     )
+    report = await run_in_threadpool(
+        query_report, body.title, query.sql, query.parameters, rows, charts
+    )
+    if charts and has_longer_chart:
+        report = structs.replace(report, summary=f"{report.summary} The chart covers all rows.")
     if notice := notice_of(services, result):
         report = structs.replace(report, summary=f"{notice} {report.summary}")
     rendered = await run_in_threadpool(services.context.get(reporter).draw, report, body.format)

@@ -6,6 +6,7 @@ FEATURE = Feature(
     requires=("advice", "costs"),
     routes=(
         Routes("files_api:router", under=("/api/v1/sql/tables", "/api/v1/sql/queries")),
+        Routes("chart_api:router", under=("/api/v1/sql/chart",)),
         Routes("api:router", under=("/api/v1/sql",)),
         Routes("saved_queries_api:router", under=("/api/v1/queries",)),
     ),

@@ -70,8 +70,9 @@ Chart = Annotated[
     list[str] | None,
     typer.Option(
         "--chart",
-        help="A setting of the report's chart: kind=bar, line, area, point or none, or x=, y=, "
-        "color= or panels= with a column name.",
+        help="A setting of the report's chart: kind=bar, grouped_bar, line, area, point, "
+        "histogram or none; x=, y=, color= or panels= with a column name; or aggregate=count, "
+        "total, mean, median, p95, min or max.",
     ),
 ]
 Title = Annotated[str | None, typer.Option("--title", help="Title of the report.")]
@@ -213,6 +214,7 @@ def export_database(
                 print_notice(f"{table}: {counted(count, 'row')}")
         except IncompleteResult as error:
             refuse(f"{file} was not written, because {error}", NOT_REACHABLE)
+    print_notice("to get the node's results, start each session with: SET TimeZone = 'UTC';")
     write(f"{file} written")
 
 

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from engine.model.kinds import query
 
 
 class SqlQuestion(ApiModel):
@@ -24,30 +25,42 @@ class SqlQuestion(ApiModel):
     analyze: bool = False
 
 
-class SqlReportChart(ApiModel):
-    """The chart of a query's report. Fields that are left out are chosen from the result.
+class SqlReportChart(query.QueryChart):
+    """How to chart a query's result. Fields that are left out are chosen from the result."""
 
-    `x`, `y`, `color` and `panels` are column names. If `x` is given, there is no default `color`.
-    """
 
-    kind: Literal["", "none", "line", "bar", "point", "area"] = ""
-    x: str = ""
-    y: str = ""
-    color: str = ""
-    panels: str = ""
+class SqlChartColumn(query.QueryColumn):
+    """The title and unit of a column in a chart."""
+
+
+class SqlChartRequest(ApiModel):
+    """A read-only SQL query to draw. `columns` has titles and units, as in a saved query."""
+
+    sql: str
+    chart: SqlReportChart | None = None
+    columns: list[SqlChartColumn] = Field([])
+    parameters: dict[str, Any] = Field({})
+    id: str = ""
+
+
+class SqlCharts(ResponseModel):
+    """The charts of a query as in a report: one for each panel, or none if it has no values."""
+
+    charts: list[dict[str, Any]]
 
 
 class SqlReportRequest(ApiModel):
     """A read-only SQL query to export as a report.
 
     A report holds at most 1,000 rows as PDF, and 10,000 as XLSX or HTML. A larger result is refused
-    unless `limit` is set.
+    unless `limit` is set. The chart has the same rows, or with `chart_all_rows` the whole result.
     """
 
     sql: str
     format: Literal["pdf", "xlsx", "html"] = "pdf"
     title: str = Field("Query result", min_length=1, max_length=200)
     chart: SqlReportChart | None = None
+    chart_all_rows: bool = False
     limit: int | None = None
     parameters: dict[str, Any] = Field({})
     id: str = ""
@@ -109,13 +122,10 @@ class QueryParameter(_ParameterFields):
     type: ParameterType
 
 
-class QueryChart(ResponseModel):
-    """How to chart a query's result. `x`, `y` and `color` are column names."""
+class QueryChart(query.QueryChart):
+    """How to chart a saved query's result."""
 
-    kind: NotRequired[Annotated[Literal["", "line", "bar", "point", "area"], Field(default="")]]
-    x: NotRequired[Annotated[str, Field(default="")]]
-    y: NotRequired[Annotated[str, Field(default="")]]
-    color: NotRequired[Annotated[str, Field(default="")]]
+    model_config = ApiModel.model_config
 
 
 class QueryColumn(ResponseModel):

@@ -10,7 +10,7 @@ from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
-from engine.model.kinds.query import QuerySpec
+from engine.model.kinds.query import QuerySpec, is_level_6_chart
 from engine.model.parameter import Parameter, ParameterType
 from engine.model.resource import Resource
 from engine.model.saved_query import Chart, SavedQuery
@@ -95,6 +95,8 @@ class SavedQueryWrites:
             return None
         written = KINDS[KIND].read(document)
         spec = QuerySpec.model_validate(written.body)
+        if spec.columns or is_level_6_chart(written.body.get("chart", {})):
+            return None
         edited = replace(
             earlier,
             namespace=written.namespace,
@@ -108,7 +110,7 @@ class SavedQueryWrites:
             chart=Chart(**spec.chart.model_dump()) if spec.chart else Chart(),
         )
         stays = edited == earlier or not self._gate.level.rules.continues_resource_versions
-        return edited if stays and not spec.columns else None
+        return edited if stays else None
 
 
 def _check_version(query: Resource, expected: int | None) -> None:

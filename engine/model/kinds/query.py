@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from operator import not_
 from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field, field_validator, model_validator
@@ -28,6 +29,7 @@ PERMISSIONS: Final = {
 }
 """The permissions for saved queries and for reports."""
 Title = Annotated[str, Field(max_length=2_000, description="The heading that readers see.")]
+ChartKind = Literal["", "line", "bar", "point", "area", "grouped_bar", "histogram", "none"]
 
 
 def _without_empty(document: Any, *lower_case: str) -> Any:
@@ -62,21 +64,32 @@ class QueryParameter(Checked):
 
 
 class QueryChart(Checked):
-    """How to chart a query's result."""
+    """How to chart a query's result. Columns that are left out are chosen from the result."""
 
-    kind: Annotated[
-        Literal["", "line", "bar", "point", "area"], Field(description="The type of chart.")
+    kind: Annotated[ChartKind, Field(description="The type of chart.")] = ""
+    x: Annotated[
+        str, Field(description="The column on the x axis. If it is set, `color` has no default.")
     ] = ""
-    x: Annotated[str, Field(description="The column on the x axis.")] = ""
-    y: Annotated[
-        str, Field(description="The column on the y axis. A report also takes several, as `a,b`.")
-    ] = ""
+    y: Annotated[str, Field(description="The column on the y axis, or several as `a,b`.")] = ""
     color: Annotated[str, Field(description="The column whose values name the series.")] = ""
+    panels: Annotated[
+        str, Field(description="The column whose values each get a chart.", exclude_if=not_)
+    ] = ""
+    aggregate: Annotated[
+        Literal["", "count", "total", "mean", "median", "p95", "min", "max"],
+        Field(description="How to combine a series' rows with the same x.", exclude_if=not_),
+    ] = ""
 
     @model_validator(mode="before")
     @classmethod
     def _normalize(cls, given: Any) -> Any:
         return _without_empty(given, "kind")
+
+
+def is_level_6_chart(chart: Mapping[str, Any]) -> bool:
+    """Return whether nodes below log format level 6 would fail to read a stored chart."""
+    is_new_kind = chart.get("kind") in ("grouped_bar", "histogram", "none")
+    return is_new_kind or "panels" in chart or "aggregate" in chart
 
 
 class QueryColumn(Checked):
@@ -106,7 +119,9 @@ class QuerySpec(Spec):
     parameters: Annotated[
         tuple[QueryParameter, ...], Field(description="The types and defaults of its parameters.")
     ] = ()
-    chart: Annotated[QueryChart | None, Field(description="The chart of its result.")] = None
+    chart: Annotated[
+        QueryChart | None, Field(description="The chart of its result. It needs a `kind`.")
+    ] = None
     columns: Annotated[
         tuple[QueryColumn, ...], Field(description="The titles and units of columns in reports.")
     ] = ()

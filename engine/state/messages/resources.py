@@ -21,6 +21,7 @@ from engine.guard.need import Need, StateLookup
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
+from engine.model.kinds.query import is_level_6_chart
 from engine.model.resource import Resource, key_of
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
@@ -96,6 +97,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             parts = draft.body.get("queries", ()) if draft.kind == "report" else ()
             if any({"view", "width", "height"}.intersection(part) for part in parts):
                 return 6, "the tiles of a dashboard"
+            if draft.kind == "query" and is_level_6_chart(draft.body.get("chart") or {}):
+                return 6, "the kind, panels or aggregate of this query's chart"
         alerts = {
             on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
         }

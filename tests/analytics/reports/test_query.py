@@ -11,11 +11,12 @@ import openpyxl
 import pypdf
 import pytest
 
-from analytics.charts.query_options import ChartOptions
+from analytics.charts.query_chart import query_charts
 from analytics.reports.document import Report
 from analytics.reports.formats import render
 from analytics.reports.query import QueryResult, query_report
 from engine.core.errors import InvalidDocument
+from engine.model.kinds.query import QueryChart
 
 FORMULA = "=Sheet1!$A$1"
 TYPES = {"day": "DATE", "job": "VARCHAR", "change": "DOUBLE", "runs": "BIGINT"}
@@ -31,7 +32,8 @@ ROWS = [
 def report_of(rows: list[Any] = ROWS, types: dict[str, str] = TYPES, **chart: str) -> Report:
     columns = [{"name": name, "type": kind} for name, kind in types.items()]
     result = QueryResult(columns, rows, truncated=False, as_of="2026-11-10T00:00:00Z")
-    return query_report(FORMULA, "SELECT <b>", {"n": 1}, result, ChartOptions(**chart))
+    charts = query_charts(lambda _: result, "", QueryChart(**chart))
+    return query_report(FORMULA, "SELECT <b>", {"n": 1}, result, charts)
 
 
 def pdf_text(report: Report) -> str:

@@ -111,6 +111,9 @@ def described(machine, ended=None):
         (save("rule/n/r", {"runbook": "https://wiki.test", "namespaces": ["n"]}), 6),
         (save("channel/n/c", {"subject": "{job}"}), 6),
         (save("channel/n/c", {"reports_only": True}), 6),
+        (save("query/n/q", {"chart": {"kind": "bar", "x": "a"}}), 3),
+        (save("query/n/q", {"chart": {"kind": "bar", "panels": "a"}}), 6),
+        (save("query/n/q", {"chart": {"kind": "histogram"}}), 6),
         (save("other/n/o", {"auth": "node", "on": ["experiment"]}), 3),
     ],
 )

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 
 CASES = {
     "run_sql": Case("sql", {"sql": "SELECT count(*) FROM executions"}),
+    "draw_sql": Case("sql/chart", {"sql": "SELECT job, duration_ms FROM runs"}, is_expensive=True),
     "download_table": Case("sql/tables/executions.csv", is_expensive=True),
     "download_query": Case("sql/queries/$query.json", is_expensive=True),
     "cancel_sql": Case("sql/finished", status=404),

@@ -51,11 +51,55 @@ def result_of(pages: Pages, sql: str):
     return at
 
 
+def choose(at, values):
+    for label, value in values.items():
+        next(box for box in at.selectbox if box.label == label).set_value(value).run()
+    assert not at.exception
+    return at
+
+
+def figures(at):
+    return [orjson.loads(chart.proto.spec)["data"] for chart in at.get("plotly_chart")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "panels"),
+    [
+        ({"Chart type": "line", "Color by": "", "Split by": "job"}, 3),
+        ({"Chart type": "grouped_bar", "Aggregate": "p95"}, 1),
+        ({"Chart type": "histogram"}, 1),
+        ({"Chart type": "none"}, 0),
+    ],
+)
+def test_the_saved_chart_is_the_one_on_the_screen(module_pages: Pages, settings, panels) -> None:
+    sql = """SELECT DATE '2026-01-01' + range::INT // 400 AS day, 'j' || range % 3 AS job,
+        range AS ms FROM range(12000)"""
+    at, name = choose(result_of(module_pages, sql), settings), settings["Chart type"]
+    shown = figures(at)
+    assert len(shown) == panels
+    press(at, "Save")
+    next(box for box in at.text_input if box.label == "Name").set_value(name)
+    for button in at.button:
+        if button.label == "Save":
+            button.click()
+    at.run()
+    at = module_pages.open("sql.sql", query=name)
+    wait_for(lambda: at.run().dataframe, what="the query has ended")
+    assert figures(at) == shown
+    report = module_pages.client.send("GET", f"/api/v1/reports/default/{name}").json()["data"]
+    assert report["sections"][0]["charts"] == at.session_state[REQUEST].get("panels", [])
+
+    press(at, "New query")
+    assert (at.session_state["sql_text"], len(at.dataframe)) == ("", 0)
+    assert "query" not in at.query_params
+
+
 def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pages) -> None:
     at = result_of(module_pages, "SELECT 'exe_1' AS id, 2 AS id, 3 AS id")
     assert at.dataframe[0].value.to_dict("records") == [{"id": "exe_1", "id_1": 2, "id_2": 3}]
-    assert "Chart type" in [box.label for box in at.selectbox]
-    assert "Chart type" not in [box.label for box in at.toggle[0].set_value(False).run().selectbox]
+    assert figures(at)
+    assert not figures(choose(at, {"Chart type": "none"}))
 
 
 def test_run_ids_in_a_result_are_links(module_pages: Pages) -> None:
@@ -67,9 +111,8 @@ def test_run_ids_in_a_result_are_links(module_pages: Pages) -> None:
 def test_a_chart_has_a_panel_per_value_and_shows_text_as_text(module_pages: Pages) -> None:
     sql = "SELECT '<b>Log in</b>' AS error, 1 AS runs, 'x' AS job, range AS node FROM range(2)"
     at = result_of(module_pages, sql)
-    next(box for box in at.selectbox if box.label == "Split by").set_value("node").run()
-    charts = [orjson.loads(chart.proto.spec) for chart in at.get("plotly_chart")]
-    assert [chart["data"][0]["x"] for chart in charts] == [["&lt;b&gt;Log in&lt;/b&gt;"]] * 2
+    charts = figures(choose(at, {"Split by": "node"}))
+    assert [chart[0]["x"] for chart in charts] == [["&lt;b&gt;Log in&lt;/b&gt;"]] * 2
 
 
 @pytest.mark.parametrize("value", ["'infinity'::DATE", "NULL::DATE"])
