@@ -15,11 +15,19 @@ from msgspec import structs
 
 from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
-from analytics.charts.query_options import NO_CHART, ChartOptions
 from analytics.charts.view_chart import ViewChart, view_chart
 from analytics.charts.view_sql import measure_of
 from analytics.reports.chart_values import chart_table
-from analytics.reports.document import FULL_WIDTH, Column, Figure, Report, Section, Table, Tile
+from analytics.reports.document import (
+    FULL_WIDTH,
+    Chart,
+    Column,
+    Figure,
+    Report,
+    Section,
+    Table,
+    Tile,
+)
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.query import QueryResult, in_zone, result_figures, result_table, take_summary
 from analytics.reports.registry import kinds
@@ -114,8 +122,8 @@ class ReportGenerator:
         self.has_rows = True
         return kinds.get(name).write(partial(run_named_query, self), self._parameters)
 
-    def run(self, query: Query, arguments: Mapping[str, Any]) -> QueryResult:
-        """Run a saved query over the report's rows. Its times are local ones in the result."""
+    def run(self, query: Query, arguments: Mapping[str, Any], sql: str = "") -> QueryResult:
+        """Run a saved query, or `sql` that contains it, over the report's rows. Times are local."""
         self._check_deadline()
         parameters, spec = self._filters, query.spec
         period = (parameters.previous_us, parameters.until_us) if query.is_built_in else None
@@ -124,13 +132,13 @@ class ReportGenerator:
             filters=row_filters(parameters),
             has_steps=self._has_steps,
             is_report=True,
-            is_trusted=query.is_built_in,
+            is_trusted=query.is_built_in and not sql,
         )
         values = spec.values(
             self._period_values(query) | {k.lower(): v for k, v in arguments.items()}
         )
         result = self._services.sandbox.query(
-            spec.sql, limits.SQL_ROWS.maximum, parameters=values, context=context
+            sql or spec.sql, limits.SQL_ROWS.maximum, parameters=values, context=context
         )
         for table in set(result.tables).intersection(self._unreadable):
             reason = f"reads {table}, which a scheduled report may not read"
@@ -270,14 +278,33 @@ class ReportGenerator:
     def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
         self.queries.append(self._describe_query(part, query))
         with _naming(query):
-            result, sentence = take_summary(self.run(query, part.parameters), query.spec.columns)
+            rows = self.run(query, part.parameters)
+            result, sentence = take_summary(rows, query.spec.columns)
             self._sentences.append((part, sentence))
             if part.show == "figures":
                 self._figures += result_figures(result, query.spec.columns)
                 return None
             is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
             self.has_rows |= bool(result.rows) and not is_backdrop
-            return _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
+            section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
+            return structs.replace(section, charts=self._charts(part, query, rows))
+
+    def _charts(self, part: ReportPart, query: Query, rows: QueryResult) -> tuple[Chart, ...]:
+        """Draw a part's whole result, or its first rows if it has a limit or only they fit."""
+        spec, run = query.spec, partial(self.run, query, part.parameters)
+        options = spec.chart if spec.chart and spec.chart.kind not in ("", "none") else None
+        if part.show != "chart" and (part.show == "table" or options is None):
+            return ()
+        draw = partial(query_charts, run, spec.sql, options, spec.columns, result=rows)
+        if part.limit != ReportPart.model_fields["limit"].default:
+            return draw(limit=part.limit)
+        try:
+            return draw()
+        except InvalidDocument as error:
+            if len(rows.rows) <= part.limit:
+                raise
+            note = f"Only the first {part.limit:,} rows are drawn: {error.problems[0].reason}."
+            return tuple(structs.replace(chart, note=note) for chart in draw(limit=part.limit))
 
     def _view_section(self, part: ReportPart, view: RunView, tile: Tile) -> Section:
         title = part.title or measure_of(view.measure).title
@@ -327,22 +354,19 @@ class ReportGenerator:
 def _section(
     part: ReportPart, query: Query, table_name: str, result: QueryResult, *, has_all_rows: bool
 ) -> Section:
-    if result.truncated:
+    has_limit = part.show != "chart" or part.limit != ReportPart.model_fields["limit"].default
+    if result.truncated and has_limit:
         reason = f"returns more than the {len(result.rows):,} rows that fit in a report"
         raise InvalidDocument([Problem("sql", reason, "add a LIMIT, or download the query's rows")])
     spec, first = query.spec, result._replace(rows=result.rows[: part.limit])
     shown = result if has_all_rows else first
     prose = [part.text or ("" if query.is_built_in else spec.description)]
-    if omitted := len(result.rows) - len(shown.rows):
+    if (omitted := len(result.rows) - len(shown.rows)) and has_limit:
         prose.append(f"The first {len(shown.rows):,} of {len(result.rows):,} rows are shown.")
-    chart = spec.chart if part.show != "table" else None
-    fallback = ChartOptions() if part.show == "chart" else ChartOptions(kind=NO_CHART)
-    options = ChartOptions(**chart.model_dump()) if chart and chart.kind else fallback
     table = result_table(table_name, query.title, shown, spec.columns)
     return Section(
         title=part.title or query.title,
         prose=tuple(filter(None, prose)),
-        charts=query_charts(first.columns, first.rows, options, table.columns),
         tables=() if part.show == "chart" else (structs.replace(table, omitted=omitted),),
     )
 
