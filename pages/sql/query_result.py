@@ -87,7 +87,7 @@ def _freshness(as_of: str | None, zone: str) -> str:
 
 def _report_downloads(console: Console, query: Mapping[str, Any]) -> None:
     """Show the buttons that export the query, with the chart that is shown, as a report."""
-    request = {field: query[field] for field in ("sql", "parameters", "chart")}
+    request = {field: query[field] for field in ("sql", "parameters", "chart", "columns")}
     request["chart_all_rows"] = True
     if query["title"]:
         request["title"] = query["title"]

@@ -80,7 +80,9 @@ async def export_sql_report(request: Request) -> Response:
         raise invalid("sql", reason, hint)
     as_of = rfc3339(result.as_of_us or None) or ""
     rows = QueryResult(distinct_columns(result.columns), result.rows or [], result.truncated, as_of)
-    draw = partial(query_charts, partial(run_for_chart, services, query), query.sql, body.chart)
+    draw = partial(
+        query_charts, partial(run_for_chart, services, query), query.sql, body.chart, body.columns
+    )
     has_longer_chart = result.truncated and body.chart_all_rows
     charts = await run_in_own_thread(
         draw if has_longer_chart else partial(draw, result=rows, limit=result.row_count)

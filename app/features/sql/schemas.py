@@ -49,21 +49,17 @@ class SqlCharts(ResponseModel):
     charts: list[dict[str, Any]]
 
 
-class SqlReportRequest(ApiModel):
+class SqlReportRequest(SqlChartRequest):
     """A read-only SQL query to export as a report.
 
     A report holds at most 1,000 rows as PDF, and 10,000 as XLSX or HTML. A larger result is refused
     unless `limit` is set. The chart has the same rows, or with `chart_all_rows` the whole result.
     """
 
-    sql: str
     format: Literal["pdf", "xlsx", "html"] = "pdf"
     title: str = Field("Query result", min_length=1, max_length=200)
-    chart: SqlReportChart | None = None
     chart_all_rows: bool = False
     limit: int | None = None
-    parameters: dict[str, Any] = Field({})
-    id: str = ""
 
 
 class SqlRows(ResponseModel):

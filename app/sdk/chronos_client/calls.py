@@ -3288,6 +3288,19 @@ class Semaphores(Kind["types.SemaphoreRequest", "types.SemaphoreRequestPatch", "
 class Sql(Asking):
     """The methods of `client.sql`."""
 
+    def draw(
+        self, document: types.SqlChartRequest, *, idempotency_key: str | None = None
+    ) -> types.SqlCharts:
+        """Run one read-only SQL statement, and return the points of a chart of its whole
+        result.
+
+        More than 10,000 rows are summarized, and each chart's `note` says how.
+        """
+        result: types.SqlCharts = self._asks(
+            "POST", "/api/v1/sql/chart", document=document, key=idempotency_key
+        )
+        return result
+
     def list_running(self) -> types.SqlRunning:
         """List the SQL queries that are running on this node, oldest first."""
         result: types.SqlRunning = self._asks("GET", "/api/v1/sql/running")

@@ -7000,21 +7000,37 @@ class Query(TypedDict):
 
 
 class QueryChart(TypedDict):
-    """How to chart a query's result. `x`, `y` and `color` are column names."""
+    """How to chart a saved query's result."""
 
-    kind: NotRequired[Literal["", "line", "bar", "point", "area"]]
+    kind: NotRequired[
+        Literal["", "line", "bar", "point", "area", "grouped_bar", "histogram", "none"]
+    ]
+    """The type of chart."""
     x: NotRequired[str]
+    """The column on the x axis. If it is set, `color` has no default."""
     y: NotRequired[str]
+    """The column on the y axis, or several as `a,b`."""
     color: NotRequired[str]
+    """The column whose values name the series."""
+    panels: NotRequired[str]
+    """The column whose values each get a chart."""
+    aggregate: NotRequired[Literal["", "count", "total", "mean", "median", "p95", "min", "max"]]
+    """How to combine a series' rows with the same x."""
 
 
 class QueryChartPatch(TypedDict):
     """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
-    kind: NotRequired[Literal["", "line", "bar", "point", "area"] | None]
+    kind: NotRequired[
+        Literal["", "line", "bar", "point", "area", "grouped_bar", "histogram", "none"] | None
+    ]
     x: NotRequired[str | None]
     y: NotRequired[str | None]
     color: NotRequired[str | None]
+    panels: NotRequired[str | None]
+    aggregate: NotRequired[
+        Literal["", "count", "total", "mean", "median", "p95", "min", "max"] | None
+    ]
 
 
 class QueryColumn(TypedDict):
@@ -9619,6 +9635,37 @@ class SqlCancelled(TypedDict):
     cancelled: bool
 
 
+class SqlChartColumn(TypedDict):
+    """The title and unit of a column in a chart."""
+
+    name: str
+    """The column's name in the result."""
+    title: NotRequired[str]
+    """The heading that readers see."""
+    unit: NotRequired[
+        Literal["", "text", "count", "share", "ms", "number", "money", "time", "summary"]
+    ]
+    """How values are formatted. A `summary` goes to the top of the report."""
+    note: NotRequired[str]
+    """For a headline figure, a remark or the column that holds one."""
+
+
+class SqlChartRequest(TypedDict):
+    """A read-only SQL query to draw. `columns` has titles and units, as in a saved query."""
+
+    sql: str
+    chart: NotRequired[SqlReportChart | None]
+    columns: NotRequired[list[SqlChartColumn]]
+    parameters: NotRequired[dict[str, Any]]
+    id: NotRequired[str]
+
+
+class SqlCharts(TypedDict):
+    """The charts of a query as in a report: one for each panel, or none if it has no values."""
+
+    charts: list[dict[str, Any]]
+
+
 class SqlPatch(TypedDict):
     """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
@@ -9643,6 +9690,25 @@ class SqlRequest(TypedDict):
     id: NotRequired[str]
     explain: NotRequired[bool]
     analyze: NotRequired[bool]
+
+
+class SqlReportChart(TypedDict):
+    """How to chart a query's result. Fields that are left out are chosen from the result."""
+
+    kind: NotRequired[
+        Literal["", "line", "bar", "point", "area", "grouped_bar", "histogram", "none"]
+    ]
+    """The type of chart."""
+    x: NotRequired[str]
+    """The column on the x axis. If it is set, `color` has no default."""
+    y: NotRequired[str]
+    """The column on the y axis, or several as `a,b`."""
+    color: NotRequired[str]
+    """The column whose values name the series."""
+    panels: NotRequired[str]
+    """The column whose values each get a chart."""
+    aggregate: NotRequired[Literal["", "count", "total", "mean", "median", "p95", "min", "max"]]
+    """How to combine a series' rows with the same x."""
 
 
 class SqlRows(TypedDict):
