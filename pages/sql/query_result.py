@@ -33,7 +33,7 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
     columns = distinct_columns(result["columns"])
     table = pd.DataFrame(result["rows"], columns=[column["name"] for column in columns])
     rows = counted(result["row_count"], "row")
-    count = f"the first {rows}" if result["truncated"] else rows
+    count = f"more than {rows}" if result["truncated"] else rows
     with card("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
         if notice := result.get("notice"):
             st.warning(notice, icon=":material/history:")

@@ -16,7 +16,7 @@ from app.console.bundles import bundled_component
 
 TEXT: Final = "sql_text"
 """Session key of the query. Set it before the editor is drawn to replace the editor's text."""
-HEIGHT_PX: Final = 170
+HEIGHT_PX: Final = 200
 _COMPONENT: Final = "sql_editor"
 _SYNCED: Final = "sql_editor_synced"
 """Session key of the text and revision that the page and the browser last agreed on."""
