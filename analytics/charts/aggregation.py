@@ -215,6 +215,8 @@ class Aggregator:
             else group or name
             for group, is_previous in keys
         }
+        if shape == "bars":  # the previous period is a line, which must not bridge empty intervals
+            values |= {key: dict.fromkeys(labels, 0.0) | values[key] for key in keys if key[1]}
         colors = self._colors()
         defaults: dict[str, Any] = {
             "unit": measure.unit,

@@ -41,7 +41,7 @@ _SYMBOLS: Final = {
 def plot(chart: Chart, height: int = 260) -> Figure:
     """Build the figure of a chart."""
     if chart.shape == "heatmap":
-        return _heatmap(chart)
+        return _heatmap(chart, height)
     x_size, y_size = scales(chart)
 
     def xs(labels: Iterable[str], step_s: int = 0) -> list[str] | list[float]:
@@ -267,7 +267,7 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
             is_named = True
 
 
-def _heatmap(chart: Chart) -> Figure:
+def _heatmap(chart: Chart, height: int) -> Figure:
     """Draw the cells as bars, because Plotly cannot select the cells of its own heatmaps."""
     names, color = [*chart.series], chart.series_colors()[0]
     cells = [
@@ -308,7 +308,7 @@ def _heatmap(chart: Chart) -> Figure:
                 "hoverinfo": "text",
             }
         )
-    figure = category_figure(traces, height=max(280, 60 + 16 * len(names)))
+    figure = category_figure(traces, height=max(height, 60 + 16 * len(names)))
     frame = figure["layout"]
     frame |= {"barmode": "overlay", "hovermode": "closest", "showlegend": False}
     frame["xaxis"] |= {"categoryorder": "array", "categoryarray": chart.labels, "nticks": 12}

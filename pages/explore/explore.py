@@ -86,7 +86,7 @@ def _toolbar(console: Console, spec: ChartSpec, drawn: types.RunChart) -> bool:
     with st.container(horizontal=True, vertical_alignment="center"):
         if not drawn["runs"]:
             st.caption("Choose a longer period or other jobs, or import past runs.")
-            console.link("Import history", "import_wizard")
+            console.link("Import history", "import_history")
             return False
         if spec.view.kind == "series":
             mode = st.segmented_control(

@@ -23,7 +23,7 @@ from app.console.table import (
     when,
 )
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header
+from app.console.widgets.layout import empty_state, header, offer_history
 from app.console.widgets.pin import query_tile
 from app.console.widgets.resource_form import (
     ResourceForm,
@@ -177,7 +177,8 @@ def _dashboard(console: Console, kind: str, params: dict[str, Any], period: Time
             if omits_today and st.button("Include today", type="primary"):
                 st.session_state[GO_LIVE] = True
                 st.rerun()
-            console.link("Import history", "import_history")
+        with notice:
+            offer_history(console)
 
 
 def _scheduled_reports(console: Console) -> None:

@@ -42,7 +42,7 @@ class TileEditor:
             []
             if part["show"] == "figures"
             else [*CHOICES]
-            if "query" in part
+            if part["query"]
             else ["width", "height"]
         )
         with st.popover(label, type="tertiary", key=key), st.form(f"{key}_form", border=False):

@@ -14,6 +14,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, header
+from app.console.widgets.pin import pin_button
 from app.features.sql.calls import EXPLAIN_COLUMNS, translate_question
 from engine.core.ids import new_query_id
 from engine.model.parameter import names_in
@@ -91,8 +92,11 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
         elif not query:
             library.sample_queries(saved)
         with toolbar:  # after the result, whose controls choose the chart
+            document = query_document(sql, values, query)
             if st.button("Save", icon=":material/save:"):
-                library.save_dialog(console, query_document(sql, values, query), query)
+                library.save_dialog(console, document, query)
+            if "answer" in st.session_state.get(REQUEST, {}):
+                pin_button(console, query["title"] if query else "Query result", query=document)
     with right:
         _recent()
         table_browser(console)

@@ -54,19 +54,6 @@ INTENDED = {
         "POST /api/v1/workflows/plan > body.timeout has another default",
         "PUT /api/v1/workflows/{ref} > body.timeout has another default",
     },
-    "0.1.3": {
-        # Only a part that is a view has no query, and this release could not store one.
-        "chronos_client.types > ReportPart > query > present is gone",
-        (
-            "GET /api/v1/report_definitions > "
-            "200.data.report_definitions[].queries[].query may now be absent"
-        ),
-        "POST /api/v1/report_definitions > 201.data.queries[].query may now be absent",
-        "GET /api/v1/report_definitions/{ref} > 200.data.queries[].query may now be absent",
-        "PUT /api/v1/report_definitions/{ref} > 200.data.queries[].query may now be absent",
-        "DELETE /api/v1/report_definitions/{ref} > 200.data.queries[].query may now be absent",
-        "PATCH /api/v1/report_definitions/{ref} > 200.data.queries[].query may now be absent",
-    },
 }
 """Differences that break no program, each with the reason."""
 

@@ -24,9 +24,10 @@ class ReportPart(Checked):
         str,
         Field(
             pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$",
-            description="A saved query in the report's namespace, or a built-in one.",
+            description="A saved query in the report's namespace, or a built-in one. "
+            "Empty for a view.",
         ),
-    ] = ""
+    ]
     view: Annotated[
         RunView | None, Field(description="A chart from the Explore page, instead of a query.")
     ] = None
@@ -83,6 +84,8 @@ class ReportPart(Checked):
     @model_validator(mode="before")
     @classmethod
     def _from_name(cls, given: Any) -> Any:
+        if isinstance(given, dict) and "view" in given:
+            return {"query": ""} | given  # released clients read it from every part
         return {"query": given} if isinstance(given, str) else given
 
 
