@@ -8084,8 +8084,8 @@ class ReportPart(TypedDict):
     Consecutive queries with the same title and without a size share a section.
     """
 
-    query: NotRequired[str]
-    """A saved query in the report's namespace, or a built-in one."""
+    query: str
+    """A saved query in the report's namespace, or a built-in one. Empty for a view."""
     view: NotRequired[RunView | None]
     """A chart from the Explore page, instead of a query."""
     parameters: NotRequired[dict[str, str | int | float | bool | None]]
