@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import Refusal, not_found
-from app.writes.job_refs import lookup_job, qualified_ref, similar_jobs
+from app.writes.job_refs import lookup_job, similar_jobs
 from engine.core.errors import NotReady, OutcomeUnknown
-from engine.core.ids import JobId, is_job_id
+from engine.core.ids import JobId, is_job_id, qualified_ref
 from engine.model.jobs.job import Job
 
 if TYPE_CHECKING:

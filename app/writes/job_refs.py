@@ -9,22 +9,13 @@ from collections.abc import Iterable
 from itertools import islice
 from typing import Final
 
-from engine.core.ids import is_job_id
+from engine.core.ids import qualified_ref
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
 SUGGESTIONS_MAX: Final = 3
 COMPARED_MAX: Final = 200
 """How many names are compared with a misspelled one, which takes about 30 µs each."""
-
-
-def qualified_ref(ref: str, namespace: str | None = None) -> str:
-    """Return a reference as an ID or `namespace/name`.
-
-    >>> qualified_ref("dump"), qualified_ref("dump", "shop"), qualified_ref("etl/dump", "shop")
-    ('default/dump', 'shop/dump', 'etl/dump')
-    """
-    return ref if "/" in ref or is_job_id(ref) else f"{namespace or 'default'}/{ref}"
 
 
 def lookup_job(view: View, ref: str, namespace: str | None = None) -> Job | None:

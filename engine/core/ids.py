@@ -181,6 +181,15 @@ def is_job_id(text: str) -> bool:
     return re.fullmatch(r"job_[0-9a-f]{20}(\..+)?", text) is not None
 
 
+def qualified_ref(ref: str, namespace: str | None = None) -> str:
+    """Return a reference as an ID or `namespace/name`.
+
+    >>> qualified_ref("dump"), qualified_ref("dump", "shop"), qualified_ref("etl/dump", "shop")
+    ('default/dump', 'shop/dump', 'etl/dump')
+    """
+    return ref if "/" in ref or is_job_id(ref) else f"{namespace or 'default'}/{ref}"
+
+
 def imported_job_id(label: str, namespace: str, name: str) -> JobId:
     """Return the ID that groups the imported runs of a job that does not exist here."""
     return "job_" + _digest("import", label, namespace, name)

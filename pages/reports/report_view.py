@@ -19,8 +19,8 @@ from app.console.widgets.layout import card
 from app.console.widgets.run_filter import RunFilter, links_row, open_in_sql
 from app.console.widgets.time_range import TimeRange
 from app.console.widgets.view_chart import ChartSpec, show_chart
-from app.writes.job_refs import qualified_ref
 from engine.core.english import counted
+from engine.core.ids import qualified_ref
 from engine.model.run_view import RunView
 from pages.reports.tile_editor import TileEditor
 

@@ -12,11 +12,11 @@ from analytics.charts.query_options import NO_CHART, complete_options, numeric_c
 from analytics.reports.document import Chart
 from analytics.reports.query import QueryResult
 from app.client.errors import ApiError
+from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
-from app.features.sql.calls import REPORT_TIMEOUT_S
 from app.sdk.chronos_client.course import data_of
 from engine.core.errors import InvalidDocument
 from engine.model.kinds.query import QueryChart

@@ -20,12 +20,12 @@ from analytics.charts.selecting import (
     outline,
 )
 from analytics.reports.document import Annotation, Chart
+from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.format import plain
 from app.console.widgets.run_filter import links_row, open_in_sql
 from app.console.widgets.time_range import TimeRange
-from app.features.sql.calls import REPORT_TIMEOUT_S
 from app.sdk.chronos_client.course import data_of
 from engine.core.english import counted
 from engine.model.run_view import RunView

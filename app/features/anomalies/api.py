@@ -54,11 +54,12 @@ from app.features.anomalies.schemas import (
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.wiring import anomaly_monitor
 from app.features.anomalies.writes import FindingWrites
-from app.writes.job_refs import lookup_job, qualified_ref
+from app.writes.job_refs import lookup_job
 from engine.core.clock import rfc3339
 from engine.core.english import counted
 from engine.core.errors import ChronosError
 from engine.core.extras import missing_extra
+from engine.core.ids import qualified_ref
 from engine.core.registry import UnknownName
 from engine.guard.caller import access_of
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence

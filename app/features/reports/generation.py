@@ -39,11 +39,12 @@ from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
 from app.node.services import Services
-from app.writes.job_refs import lookup_job, qualified_ref
+from app.writes.job_refs import lookup_job
 from engine.core import limits
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import qualified_ref
 from engine.history.export.exporter import export_progress
 from engine.history.retention.window import window_notice
 from engine.model.kinds.report import ReportPart

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from app.client.api import ApiClient
+from app.client.timeouts import REPORT_TIMEOUT_S
 from app.sdk.chronos_client.course import data_of
 
 if TYPE_CHECKING:
@@ -18,8 +19,6 @@ MEDIA: Final = {
 }
 EXPLAIN_COLUMNS: Final = ["explain_key", "explain_value"]
 """The columns of an `EXPLAIN` statement's result. The second has the drawing of a plan."""
-REPORT_TIMEOUT_S: Final = 130.0
-"""Timeout for reports, which a node first queries and then renders for up to a minute."""
 MODEL_TIMEOUT_S: Final = 150.0
 """Timeout for requests that may use a language model. It exceeds any `assistant.timeout`."""
 

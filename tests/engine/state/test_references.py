@@ -61,7 +61,7 @@ PLAIN_TEXT = {
     "policy": "name type hours rules.id rules.name rules.description rules.message metadata "
     "tests.document tests.at",
     "query": "sql parameters.name parameters.default parameters.description chart.x chart.y "
-    "chart.color columns.name columns.title columns.note",
+    "chart.color chart.panels columns.name columns.title columns.note",
     "rate": "protocols service since",
     "region": "country",
     "report": "queries.parameters queries.title queries.text queries.table",
