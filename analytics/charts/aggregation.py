@@ -11,14 +11,13 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime, timedelta
 from itertools import pairwise
-from textwrap import indent
 from typing import Any, Final
 
 from analytics.charts.bins import bin_label, histogram_edges, time_step
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, series_colors
-from analytics.charts.view_sql import literals
 from analytics.reports.document import Band, Chart, Dots, Shape
 from engine.core.english import WEEKDAYS, counted
+from engine.model.parameter import quote_literal
 from engine.model.run_view import GROUPINGS, Measure
 
 SERIES_MAX: Final = 8
@@ -65,21 +64,24 @@ class Aggregator:
 
     def __init__(self, run: RunSql, points: str, measure: Measure, by: str, groups_max: int):
         self._run, self._measure, self._by = run, measure, by
-        self._with = f"WITH points AS NOT MATERIALIZED (\n{indent(points, '  ')}\n)\n"
+        self._with = f"WITH points AS NOT MATERIALIZED (\n{points}\n)\n"
         self._statistic = STATISTICS[measure.statistic]
         self.sql = points
-        order = f"ORDER BY {self._statistic} FILTER (NOT is_previous) DESC, 1" if by else ""
+        is_ranked = by and by != "weekday"
+        order = f"ORDER BY {self._statistic} FILTER (NOT is_previous) DESC, 1" if is_ranked else ""
         top = run(
             f"{self._with}SELECT series, sum(count(*) FILTER (NOT is_previous)) OVER ()::BIGINT, "
-            "min(min(value)) OVER (), max(max(value)) OVER (), count(*) OVER () "
+            "min(min(value)) OVER (), max(max(value)) OVER (), count(*) OVER (), "
+            "exp(avg(avg(ln(if(value > 0, value, NULL)))) OVER ()) "
             f"FROM points GROUP BY 1 {order} LIMIT {groups_max}"
         )
-        summary: Sequence[Any] = top[0] if top else ("", 0, 0, 0, 0)
-        _, self.count, self._low, self._high, total = summary
+        summary: Sequence[Any] = top[0] if top else ("", 0, 0, 0, 0, 0)
+        _, self.count, self._low, self._high, total, self._geometric_mean = summary
         self.groups: list[str] = _in_natural_order([name for name, *_ in top], by)
         self._series, self._note = "series", ""
         if total > groups_max:
-            self._series = f"if(series IN {literals(self.groups)}, series, '{OTHERS}') AS series"
+            shown = ", ".join(map(quote_literal, self.groups))  # a join is faster than a long IN
+            self._series = f"if(series IN (SELECT unnest([{shown}])), series, '{OTHERS}') AS series"
             self._note = f"{OTHERS} combines the {counted(total - groups_max, 'lowest group')}."
             self.groups.append(OTHERS)
         is_bad = measure.is_tally and "is_failure" in measure.sql
@@ -127,9 +129,8 @@ class Aggregator:
 
     def distribution(self) -> Chart:
         """Draw a histogram, in which the groups are stacked."""
-        ((median,),) = self._run(f"{self._with}SELECT median(value) FROM points")
         unit = self._measure.unit
-        edges = histogram_edges(self._low, median or 0, self._high, unit, self.count)
+        edges = histogram_edges(self._low, self._geometric_mean or 0, self._high, unit, self.count)
         labels = {low: bin_label(low, high, unit) for low, high in pairwise(edges)}
         cases = " ".join(
             f"WHEN value >= {low:.17e} THEN {i}" for i, low in reversed([*enumerate(labels)])

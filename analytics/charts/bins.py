@@ -10,7 +10,7 @@ from analytics.charts.units import axis_unit, round_step
 
 BINS_MAX: Final = 50
 SKEW_MAX: Final = 20
-"""If the largest value is more than this many medians, a histogram's bins grow in width."""
+"""If the largest value exceeds a typical one by this factor, a histogram's bins grow in width."""
 WEEK_S: Final = 604_800
 _STEPS_S: Final = (1, 10, 60, 300, 900, 3_600, 3 * 3_600, 6 * 3_600, 86_400, WEEK_S)
 
@@ -21,7 +21,7 @@ def time_step(span_s: float, count_max: int) -> int:
     return next((step for step in _STEPS_S if step >= least), WEEK_S * ceil(least / WEEK_S))
 
 
-def histogram_edges(low: float, median: float, high: float, unit: str, count: int) -> list[float]:
+def histogram_edges(low: float, typical: float, high: float, unit: str, count: int) -> list[float]:
     """Return the limits of round bins for `count` values. A bin includes only its lower limit.
 
     >>> histogram_edges(3, 5, 12, "exact", 4)
@@ -29,8 +29,8 @@ def histogram_edges(low: float, median: float, high: float, unit: str, count: in
     >>> histogram_edges(1, 2, 70, "exact", 4)
     [1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0]
     """
-    if low >= 0 and high > SKEW_MAX * median > 0:
-        first = max(low, median / 1e3, high / 1e12)
+    if low >= 0 and high > SKEW_MAX * typical > 0:
+        first = max(low, typical / 1e3, high / 1e12)
         edges = [10.0 ** floor(log10(first))]
         while edges[-1] <= high:
             size, _ = axis_unit(1.5 * edges[-1], unit)

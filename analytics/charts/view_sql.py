@@ -61,6 +61,8 @@ def grouping_sql(name: str) -> str:
     """Return the SQL for the name of a run's group."""
     key = "/" + name.removeprefix(TAG).replace("~", "~0").replace("/", "~1")  # a JSON pointer
     text = GROUPINGS.get(name) or f"json_extract_string(tags, {quote_literal(key)})"
+    if name in ("job", "weekday", "hour"):  # never empty, and `nullif` would compute them twice
+        return text
     return f"coalesce(nullif({text}, ''), '{NO_GROUP}')"
 
 

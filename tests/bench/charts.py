@@ -49,7 +49,7 @@ def measure(node, now_us):
             body = {"view": view, "since": rfc3339(now_us - 90 * DAY_US), "zone": "Europe/Berlin"}
             draw = partial(node.request, "POST", "/api/v1/explore/chart", json=body)
             drawn = draw()
-            query = partial(lambda sql: db.sql(sql).fetchall(), drawn["sql"])
+            query = partial(lambda sql: db.sql(sql).to_arrow_table(), drawn["sql"])
             ours, plain = (min(repeat(call, number=1, repeat=2)) for call in (draw, query))
             yield Row(
                 f"{name}, {drawn['runs']:,} runs", f"{ours:.2f} s, {ours / plain:.1f}x DuckDB"

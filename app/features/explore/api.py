@@ -108,5 +108,5 @@ async def _prepare(request: Request, body: ChartRequest) -> tuple[RunSql, RunVie
 
 def _run(services: Services, period: Period | None, sql: str) -> Rows:
     context = query_context(services, {}, period.cost_days if period else None)
-    context = replace(context, is_report=True, is_trusted=True)
+    context = replace(context, is_report=True, is_trusted=True, is_parallel=True)
     return services.sandbox.query(sql, limits.SQL_ROWS.maximum, context=context).rows or []

@@ -165,6 +165,7 @@ class ReportGenerator:
             has_steps=self._has_steps and not any(map(is_step, jobs)),  # or the view adds them
             is_report=True,
             is_trusted=True,
+            is_parallel=True,
         )
         query = partial(self._services.sandbox.query, context=context)
         drawn = view_chart(

@@ -87,6 +87,7 @@ class QueryContext:
         filters: see `QueryRequest`, also for `has_steps`.
         is_report: whether the query has the workers and the longer time limit of reports.
         is_trusted: whether the SQL is Chronos's own, so that a filter is enough to hide rows.
+        is_parallel: whether trusted SQL may use several threads, so that unsorted rows vary.
     """
 
     compute: Callable[[str], Iterable[Document]] = _no_rows_available
@@ -94,6 +95,7 @@ class QueryContext:
     has_steps: bool = False
     is_report: bool = False
     is_trusted: bool = False
+    is_parallel: bool = False
 
 
 PLAIN_QUERY: Final = QueryContext()
@@ -557,7 +559,7 @@ def _request(
     if not context.is_trusted:
         return request
     filters = {name: request.condition(name) for name in request.hidden | request.filters}
-    return replace(request, hidden={}, filters=filters)
+    return replace(request, hidden={}, filters=filters, is_parallel=context.is_parallel)
 
 
 def _problem(reason: str, hint: str) -> InvalidDocument:

@@ -38,6 +38,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
         hidden: for each table with rows that the SQL must not learn of, the condition for the rest.
         filters: further conditions by table, which protect nothing.
         has_steps: whether `runs` includes the inline steps of workflows.
+        is_parallel: whether several threads read the export directly. Never for a user's SQL.
         cold_days: the days that cold storage has.
         older: files with attempts that were fetched from cold storage.
         computed: the rows of each computed table, as a JSON array of objects.
@@ -52,6 +53,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
     hidden: dict[str, str] = {}
     filters: dict[str, str] = {}
     has_steps: bool = False
+    is_parallel: bool = False
     cold_days: list[str] = []
     older: list[str] | None = None
     computed: dict[str, str] | None = None

@@ -41,6 +41,7 @@ from engine.model.parameter import quote_literal
 
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62
+PARALLEL_THREADS: Final = 2
 _VIEWS_OF_RUNS: Final = frozenset({RUNS.name, STEP_RUNS.name})
 
 
@@ -97,7 +98,13 @@ class PublishedTables:
 
         read = tables_read(query.tables, request)
         names = PUBLISHED if query.lists_tables else query.tables
-        database, self._unused = self.prepare(), None
+        locate: Callable[[Path], str]
+        if request.is_parallel:  # DuckDB's threads cannot share a file of `QueryFiles`
+            db = self._connect(self._export_dir, threads=PARALLEL_THREADS)
+            database, locate = QueryDatabase(db, QueryFiles()), str
+        else:
+            database, self._unused = self.prepare(), None
+            locate = database.files.add
         with ExitStack() as stack, database.cursor as cursor:
             for name in _exported(names):
                 condition = request.condition(name) if name in read else "true"
@@ -105,7 +112,7 @@ class PublishedTables:
                     rows = _filter(select(name), condition, select)
                     _create_stream(cursor, EXPORTED[name], self._reader(rows, stack))
                 else:
-                    public = partial(select, locate=database.files.add)
+                    public = partial(select, locate=locate)
                     cursor.execute(
                         f"CREATE VIEW {name} AS {_filter(public(name), condition, public)}"
                     )
@@ -234,14 +241,14 @@ def _columns(table: Table) -> str:
 
 
 def _connect(
-    files: Path | QueryFiles, seconds_max: float, memory_mb: int
+    files: Path | QueryFiles, seconds_max: float, memory_mb: int, threads: int = 1
 ) -> duckdb.DuckDBPyConnection:
     """Open an in-memory database with a locked configuration that can read only these files."""
     db = duckdb.connect(
         ":memory:",
         config={
             "memory_limit": memory_limit(memory_mb),
-            "threads": "1",
+            "threads": str(threads),
             "async_threads": "0",  # each would reserve address space, which is limited
             "temp_directory": "",
             "max_temp_directory_size": "0B",
