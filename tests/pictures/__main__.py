@@ -17,6 +17,7 @@ from collections.abc import Callable
 from io import BytesIO
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlencode
 
 import httpx
 from PIL import Image
@@ -117,6 +118,12 @@ def capture_insights(camera: Camera, node: Node) -> None:
     wait_for_analytics(node)
     camera.take("overview", "")
     camera.take("anomalies", "anomalies?finding=" + finding(node, "index-rebuild"))
+    slow_runs = {
+        "view_jobs": "demo-data/margin-report",
+        "since": "90d",
+        "selected": '{"value":[170000,420000]}',
+    }
+    camera.take("explore", f"explore?{urlencode(slow_runs)}", height=1000)
     camera.take("forecasts", "forecasts", height=1300)
 
 

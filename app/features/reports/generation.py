@@ -47,6 +47,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import qualified_ref
 from engine.history.export.exporter import export_progress
 from engine.history.retention.window import window_notice
+from engine.model.kinds.query import is_level_6_chart
 from engine.model.kinds.report import ReportPart
 from engine.model.parameter import names_in
 from engine.model.run_view import RunView
@@ -298,7 +299,7 @@ class ReportGenerator:
         if part.show != "chart" and (part.show == "table" or options is None):
             return ()
         draw = partial(query_charts, run, spec.sql, options, spec.columns, result=rows)
-        if part.limit != ReportPart.model_fields["limit"].default:
+        if not _draws_all_rows(part, query):
             return draw(limit=part.limit)
         try:
             return draw()
@@ -353,10 +354,17 @@ class ReportGenerator:
             time.sleep(POLL_INTERVAL_S)
 
 
+def _draws_all_rows(part: ReportPart, query: Query) -> bool:
+    """Return whether a part's chart has no limit. That of release 0.1.3 had its table's rows."""
+    has_new_options = is_level_6_chart(query.spec.chart.model_dump() if query.spec.chart else {})
+    has_limit = part.limit != ReportPart.model_fields["limit"].default
+    return (part.is_tile or has_new_options) and not has_limit
+
+
 def _section(
     part: ReportPart, query: Query, table_name: str, result: QueryResult, *, has_all_rows: bool
 ) -> Section:
-    has_limit = part.show != "chart" or part.limit != ReportPart.model_fields["limit"].default
+    has_limit = part.show != "chart" or not _draws_all_rows(part, query)
     if result.truncated and has_limit:
         reason = f"returns more than the {len(result.rows):,} rows that fit in a report"
         raise InvalidDocument([Problem("sql", reason, "add a LIMIT, or download the query's rows")])

@@ -73,6 +73,15 @@ def test_a_report_draws_all_rows_unless_it_has_a_limit_or_they_do_not_fit(module
     assert "first 1,000 rows are drawn: the column 'n'" in charts[2]["note"]
 
 
+def test_a_released_report_still_draws_the_rows_of_its_table(module_pages):
+    client, sql = module_pages.client, "SELECT 'all' AS x, 1 AS n FROM range(3000)"
+    client.queries.create({"name": "ones", "sql": sql, "chart": {"kind": "bar"}})
+    parts = [{"query": "ones", "limit": 1000}, {"query": "ones", "width": 12}]
+    client.send("POST", "/api/v1/report_definitions", document={"name": "old", "queries": parts})
+    sections = client.send("GET", "/api/v1/reports/default/old").json()["data"]["sections"]
+    assert [[*one["charts"][0]["series"].values()] for one in sections] == [[[1000]], [[3000]]]
+
+
 @pytest.mark.parametrize("all_rows", [False, True])
 def test_an_export_with_a_limit_draws_all_rows_on_request(module_pages, all_rows):
     request = {"sql": "SELECT 'job-' || range, 1 FROM range(9)", "format": "html", "limit": 2}
