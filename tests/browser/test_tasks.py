@@ -333,7 +333,7 @@ def explore(user, chart, **choices):
     for label, option in choices.items():
         idle(user.page)
         user.page.get_by_role("combobox", name=label.replace("_", " ")).fill(option)
-        user.click("option", re.compile(f"^([a-z-]+/)?{option}$"))
+        user.click("option", re.compile(f"(^|/){option}$".replace("/", r"\/")))
         user.page.keyboard.press("Escape")
     idle(user.page)
 

@@ -119,9 +119,8 @@ def capture_insights(camera: Camera, node: Node) -> None:
     camera.take("overview", "")
     camera.take("anomalies", "anomalies?finding=" + finding(node, "index-rebuild"))
     slow_runs = {
-        "view_jobs": "demo-data/margin-report",
-        "since": "90d",
-        "selected": '{"value":[170000,420000]}',
+        "view_jobs": "demo/report-build",
+        "selected": '{"value":[160000,360000]}',
     }
     camera.take("explore", f"explore?{urlencode(slow_runs)}", height=1000)
     camera.take("forecasts", "forecasts", height=1300)
