@@ -130,10 +130,16 @@ def _open_button(query: types.Query) -> None:
 def save_dialog(console: Console, fields: dict[str, Any], query: types.Query | None) -> None:
     """Ask for a name, and save the query with its parameters and chart."""
     editable = query if query and not query["built_in"] else None
+    # Changed SQL may be an unrelated query that was typed over the open one.
+    if editable and not st.checkbox(
+        f"Replace **{plain(ref_of(editable))}**", editable["sql"] == fields["sql"]
+    ):
+        editable = None
     name = st.text_input(
         "Name",
         editable["name"] if editable else "",
         help="Use lower-case letters, digits, _ and -",
+        disabled=bool(editable),
     )
     title = st.text_input("Title", editable["title"] if editable else "")
     description = st.text_area(
@@ -147,7 +153,7 @@ def save_dialog(console: Console, fields: dict[str, Any], query: types.Query | N
         "title": title,
         "description": description,
     }
-    if editable and editable["name"] == name:
+    if editable:
         document["namespace"] = editable["namespace"]
         write = partial(
             console.client.queries.update, ref_of(editable), if_match=editable["version"]

@@ -122,3 +122,24 @@ def test_a_value_that_cannot_be_drawn_leaves_the_rows(module_pages: Pages, value
 
 def test_explain_shows_a_drawing_of_the_plan(module_pages: Pages) -> None:
     assert "Range" in result_of(module_pages, "EXPLAIN FROM range(3)").code[0].value
+
+
+@pytest.mark.slow
+def test_other_sql_replaces_the_open_query_only_on_request(module_pages: Pages) -> None:
+    queries = module_pages.client.queries
+    queries.create({"name": "first", "sql": "SELECT 1"})
+    at = press(module_pages.open("sql.sql", query="first", sql="SELECT 2"), "Save")
+
+    def save() -> str:
+        for button in at.button:
+            if button.label == "Save":
+                button.click()
+        assert not at.run().exception
+        return next(one["sql"] for one in queries.list()["queries"] if one["name"] == "first")
+
+    name = next(box for box in at.text_input if box.label == "Name")
+    assert name.value == ""
+    name.set_value("first")
+    assert save() == "SELECT 1"
+    at.checkbox[0].check()
+    assert save() == "SELECT 2"
