@@ -23,10 +23,7 @@ from analytics.charts.units import (
 
 BEST_SHOWN: Final = 3
 """Number of hours that are highlighted as the best."""
-_COMPARISON_COLORS: Final = {
-    "current": STATUS_COLOR["unknown"],
-    "suggested": STATUS_COLOR["success"],
-}
+_COMPARISON_COLORS: Final = {"current": GREY, "suggested": ACCENT}
 
 
 def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
@@ -63,12 +60,13 @@ def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Fi
                 "hovertemplate": "%{y}<br>%{text}<extra></extra>",
             }
         )
-    frame = layout(120 + 24 * len(ends)) | {"barmode": "overlay", "bargap": 0.35}
+    row_px = 24 if len(ends) <= 30 else 14  # 50 rows fit on a screen with the time axis
+    frame = layout(120 + row_px * len(ends)) | {"barmode": "overlay", "bargap": 0.35}
     frame["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
     # Below many rows, the axis would be off the screen.
     frame["xaxis"] |= {"type": "date", "side": "top", "title": {"text": clock.title}}
     rows = {"categoryorder": "array", "categoryarray": [*map(_batch_row_name, ends)]}
-    frame["yaxis"] |= {"autorange": "reversed", "type": "category", **rows}
+    frame["yaxis"] |= {"autorange": "reversed", "type": "category", "dtick": 1, **rows}
     if by is not None:
         x, line = clock.position(by), {"color": STATUS_COLOR["failed"], "width": 1, "dash": "dash"}
         frame["shapes"] = [

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 LANE_PX: Final = 30
+LANES_PX_MAX: Final = 720
+"""Many lanes share this height, so that the last one fits on a screen with the time axis."""
 LEVELS_MAX: Final = 4
 INSET: Final = 0.2
 """Padding above and below a lane's bars, as a fraction of the lane's height."""
@@ -87,7 +89,7 @@ def gantt(board: types.Timeline, zone: str) -> Json:
     if 0 <= now_x <= frame.span_ms:
         layers.append(_now_layer(now_x))
     return {
-        "height": LANE_PX * len(board["lanes"]) + AROUND_PX,
+        "height": min(LANE_PX * len(board["lanes"]), LANES_PX_MAX) + AROUND_PX,
         "encoding": {
             "x": frame.channel("begin"),
             "y": {

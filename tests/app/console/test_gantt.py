@@ -121,3 +121,10 @@ def test_lane_label_is_escaped() -> None:
     assert draw_gantt(mark(1, 2), label="")["encoding"]["y"]["axis"]["labelExpr"].startswith(
         '["none"]'
     )
+
+
+def test_the_most_lanes_fit_on_one_screen_below_the_time_axis() -> None:
+    lane = {"label": "a", "cell_s": 0.0, "planned_more": False, "marks": [mark(1, 2)]}
+    spec = gantt({"since": at(0), "until": at(60), "now": at(50), "lanes": [lane] * 40}, "UTC")
+    assert spec["height"] <= 800
+    assert spec["encoding"]["x"]["axis"]["orient"] == "top"
