@@ -86,6 +86,11 @@ def warnings_label(run: types.Execution) -> str:
     return counted(len(warnings), "warning") if warnings else ""
 
 
+def status_label(run: types.Execution) -> str:
+    """Return a run's status, or `missed` if it did not run although no user decided that."""
+    return "missed" if run.get("outcome") == "missed" else run["status"]
+
+
 def duration_ns(run: types.Execution) -> int | None:
     """Return a run's duration in nanoseconds, or None if it has not both started and ended."""
     return run["duration"] if run["started_at"] and run["completed_at"] else None
@@ -115,11 +120,10 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
         return when(run["scheduled_time"], console.zone_of(run), link(run))
 
     def status(run: types.Execution) -> Cell:
-        label = "missed" if run.get("outcome") == "missed" else run["status"]
         rerun = [badge("repeated", "gray")] if run["replay_count"] else []
         warnings = [badge(warnings_label(run), "orange")] if run.get("warnings") else []
         trigger = TRIGGERS.get(run["trigger"], run["trigger"])
-        return lines([badge(label), *warnings, *rerun], trigger)
+        return lines([badge(status_label(run)), *warnings, *rerun], trigger)
 
     def reason(run: types.Execution) -> Cell:
         summary, warning = cause(run, console.zone_of(run)), next(iter(run.get("warnings", ())), "")

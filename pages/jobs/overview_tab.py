@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
+from analytics.charts.plot import plot
 from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.comments import comments
+from app.console.widgets.explore import clicked_point
 from app.console.widgets.format import (
     ago,
     cause,
@@ -31,7 +33,7 @@ from engine.core.english import counted
 from pages.executions.run_table import FAILED, failure_line
 from pages.jobs.definition import protocol_of, target_card
 from pages.jobs.dependencies import dependency_links
-from pages.jobs.duration_chart import RUNS_SHOWN, SELECTION, duration_chart
+from pages.jobs.duration_chart import duration_chart
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.metric_charts import metric_charts
 from pages.jobs.notices import notices_card
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 NEXT_RUNS: Final = 5
+RUNS_SHOWN: Final = 50
 FIGURES_SQL: Final = """count(*) FILTER (is_run) AS runs,
   count(*) FILTER (is_success) / nullif(sum(evaluated), 0) AS success_rate,
   quantile_cont(duration_ms, 0.95) AS duration_p95_ms,
@@ -60,6 +63,7 @@ def overview_tab(console: Console, job: types.Job) -> None:
         notices_card(console, job)
     events = {"q": job["name"], "namespace": job["namespace"]}
     live("job_summary", partial(_summary, console, job, can_run=not missing), events=events)
+    metrics = st.container()
     left, right = st.columns([2, 1])
     with left:
         comments(console, f"job/{job['id']}", job["namespace"])
@@ -71,6 +75,13 @@ def overview_tab(console: Console, job: types.Job) -> None:
         else:
             started_by(console, job)
             new_trigger_button(console, job)
+    if console.may("execution:read", job["namespace"]):
+        with metrics:  # last, and not after every run, because each chart queries the history
+            page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
+            if starts := [run["started_at"] for run in page["executions"] if run["started_at"]]:
+                first = datetime.fromisoformat(min(starts))
+                recent = TimeRange(first, _now(), is_live=True, zone=console.zone_of(job))
+                metric_charts(console, job, recent)
 
 
 def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
@@ -86,10 +97,6 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
             page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
             _last_error(console, job, page)
             _recent_runs(console, job, page["executions"])
-            if starts := [run["started_at"] for run in page["executions"] if run["started_at"]]:
-                first = datetime.fromisoformat(min(starts))
-                recent = TimeRange(first, _now(), is_live=True, zone=console.zone_of(job))
-                metric_charts(console, job, recent)
             _figures(console, job)
 
 
@@ -186,16 +193,16 @@ def _recent_runs(console: Console, job: types.Job, runs: list[types.Execution]) 
     zone = console.zone_of(job)
     span = f"{counted(len(runs), 'run')} since {clock(runs[-1]['scheduled_time'], zone)}"
     failed = sum(run["status"] == "failed" for run in runs)
-    with card("Recent runs", f"{span} · click a bar to open its run", key="job_recent"):
-        event = st.vega_lite_chart(
-            duration_chart(runs, zone),
-            key=f"job_bars_{job['id']}",
-            width="stretch",
-            on_select="rerun",
-            alt=f"The durations of {span}, of which {failed} failed. The Runs tab lists them.",
-        )
-    if selected := event["selection"].get(SELECTION):
-        console.go("execution", id=selected[0]["id"])
+    chart, layers = duration_chart(runs, zone)
+    with card("Recent runs", f"{span} · click a dot to open its run", key="job_recent"):
+        figure = plot(chart, 190)
+        figure["layout"]["showlegend"] = True  # also names the status if there is only one
+        # A run may have been added between drawing and the click, so positions do not identify it.
+        for trace, own in zip(figure["data"], layers, strict=True):
+            trace["customdata"] = [[run["id"]] for run in own]
+        alt = f"The durations of {span}, of which {failed} failed. The Runs tab lists them."
+        if point := clicked_point(figure, key=f"job_runs_{job['id']}", alt=alt):
+            console.go("execution", id=point["customdata"][0])
 
 
 def _figures(console: Console, job: types.Job) -> None:
