@@ -11,7 +11,7 @@ import yaml
 from analytics.charts.units import describe_gain
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, plain
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from app.console.widgets.time_range import ALL_TIME, TimeRange
@@ -33,13 +33,8 @@ def recommendation_card(
     """Show one recommendation: the change, its gain and its buttons beside the evidence."""
     name = f"{row['job_id']}_{row['part']}_{row['version']}"
     with st.container(border=True, key=f"card_recommendation_{name}"):
-        if found := row["evidence"]:
-            chart = evidence.groups_figure(found), evidence.describe_groups(found)
-        elif (retry := row["retry"]) and retry["attempts"]:
-            chart = evidence.attempts_figure(retry), evidence.describe_attempts(retry)
-        else:
-            chart = None
-        columns = st.columns(COLUMNS if chart else 1, gap="medium")
+        found, charts = row["evidence"], evidence.evidence_charts(row)
+        columns = st.columns(COLUMNS if charts else 1, gap="medium")
         with columns[0], st.container(gap="xsmall"):
             _summary(row)
             with st.container(horizontal=True, vertical_alignment="center"):
@@ -47,9 +42,12 @@ def recommendation_card(
                     _buttons(console, row, name)
                 if has_details and st.button("Show details", type="tertiary", key=f"more_{name}"):
                     console.go("schedules", job=row["job_id"])
-        if chart:
+        if charts:
             with columns[1]:
-                explore(chart[0], key=f"evidence_{name}", alt=chart[1])
+                for column, chart in zip(st.columns(len(charts)), charts, strict=True):
+                    with column:
+                        st.caption(chart.title)
+                        draw_chart(chart, key=f"{chart.unit}_{name}", height=evidence.HEIGHT_PX)
                 runs = RunFilter(TimeRange.parse(ALL_TIME), job=row["job_id"])
                 sql = found["sql"] if found else runs.sql(console, BY_ATTEMPTS, BY_FIRST_COLUMN)
                 run_links(console, runs, sql)

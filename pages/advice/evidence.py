@@ -1,132 +1,84 @@
-"""Pure functions that chart and describe the evidence for a recommendation."""
+"""Pure functions that chart the evidence for a recommendation."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR
-from analytics.charts.parts import Figure, category_figure, count_axis
-from analytics.charts.units import milliseconds
-from app.console.widgets.format import percent
+from analytics.charts.colors import ACCENT, GREY
+from analytics.reports.document import Chart, Unit
 from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-HEIGHT_PX: Final = 230
-_TITLE: Final = {
-    "xref": "paper",
-    "yref": "paper",
-    "y": 1,
-    "xanchor": "center",
-    "yanchor": "bottom",
-    "showarrow": False,
-}
+HEIGHT_PX: Final = 200
+STRAY_FAILURE_RATE: Final = 0.05
 
 
-def groups_figure(evidence: types.RecommendationEvidence) -> Figure:
-    """Chart the median duration and the failure rate of the affected runs beside the others."""
-    groups = evidence["affected"], evidence["others"]
-    bars = {
-        "type": "bar",
-        "x": [
-            f"{name}<br>{counted(group['runs'], 'run')}"
-            for name, group in zip(("affected", "others"), groups, strict=True)
-        ],
-        "marker": {"color": [STATUS_COLOR["failed"], GREY]},
-        "textposition": "outside",
-        "cliponaxis": False,
-        "hoverinfo": "skip",
-        "width": 0.5,
-    }
-    medians = [group["median_ms"] for group in groups]
-    rates = [group["failed"] / group["runs"] for group in groups]
-    figure = category_figure(
-        [
-            bars | {"y": medians, "text": list(map(milliseconds, medians))},
-            bars | {"y": rates, "text": list(map(percent, rates)), "xaxis": "x2", "yaxis": "y2"},
-        ],
-        height=HEIGHT_PX,
-    )
-    frame = figure["layout"]
-    frame["showlegend"] = False
-    frame["margin"]["t"] = 26
-    frame["xaxis2"] = frame["xaxis"] | {"domain": [0.55, 1], "anchor": "y2"}
-    frame["xaxis"] |= {"domain": [0, 0.45]}
-    frame["yaxis"] = {"visible": False, "range": [0, 1.2 * max(median or 1 for median in medians)]}
-    frame["yaxis2"] = {"visible": False, "range": [0, 1.2 * max(0.1, *rates)], "anchor": "x2"}
-    frame["annotations"] = [
-        _TITLE | {"x": 0.225, "text": "Median duration"},
-        _TITLE | {"x": 0.775, "text": "Failure rate"},
-    ]
-    return figure
+def evidence_charts(row: types.RankedRecommendation) -> list[Chart]:
+    """Chart the affected runs beside the others, or else the results of retries, if any."""
+    if found := row["evidence"]:
+        groups = found["affected"], found["others"]
+        affected, others = (one["failed"] / one["runs"] for one in groups)
+        charts = [
+            _groups_chart(found, "Median duration", "ms", *(one["median_ms"] for one in groups)),
+            _groups_chart(found, "Failure rate", "share", affected, others),
+        ]
+        # A stray failure among the other runs would fill the axis.
+        return charts[:1] if affected <= others < STRAY_FAILURE_RATE else charts
+    return [_attempts_chart(row["retry"])] if row["retry"] and row["retry"]["attempts"] else []
 
 
-def describe_groups(evidence: types.RecommendationEvidence) -> str:
-    """Describe the chart of affected and other runs, for screen readers."""
-    return "; ".join(
-        f"{counted(group['runs'], 'run')} {name}: {group['failed']:,} failed, median duration "
-        f"{milliseconds(group['median_ms'])}"
-        for name, group in (
-            (evidence["condition"], evidence["affected"]),
-            ("otherwise", evidence["others"]),
-        )
+def _groups_chart(
+    evidence: types.RecommendationEvidence, title: str, unit: Unit, *values: float | None
+) -> Chart:
+    return Chart(
+        title=title,
+        shape="bars",
+        unit=unit,
+        labels=(
+            f"{evidence['affected']['runs']:,} affected",
+            counted(evidence["others"]["runs"], "other"),
+        ),
+        series={title: values},
+        tones=("bad" if unit == "share" else "calm",),
     )
 
 
-def attempts_figure(change: types.RecommendedRetries) -> Figure:
+def _attempts_chart(change: types.RecommendedRetries) -> Chart:
     """Chart how many runs failed at their first attempt, and the results of each retry."""
     retries = change["attempts"]
     first = {"attempt": retries[0]["attempt"] - 1, "tried": retries[0]["tried"], "cured": 0}
     attempts = [first, *retries]
-    names = [f"Attempt {row['attempt']}" for row in attempts]
-    series = (
-        ("succeeded", "success", [row["cured"] for row in attempts]),
-        ("failed", "failed", [row["tried"] - row["cured"] for row in attempts]),
-    )
-    bars = [
-        {"type": "bar", "name": name, "x": names, "y": runs, "width": 0.4}
-        | {"text": [f"{count:,}" if count else "" for count in runs], "textposition": "inside"}
-        | {"insidetextfont": {"color": "#0B0E14", "size": 13}}
-        | {"marker": {"color": STATUS_COLOR[status]}}
-        for name, status, runs in series
-    ]
-    figure = category_figure(bars, height=HEIGHT_PX)
-    figure["layout"]["barmode"] = "stack"
-    figure["layout"]["yaxis"] |= count_axis(attempts[0]["tried"]) | {
-        "title": {"text": "retried runs"}
-    }
-    return figure
-
-
-def describe_attempts(change: types.RecommendedRetries) -> str:
-    """Describe the chart of retries, for screen readers."""
-    return "Results of retries: " + "; ".join(
-        f"attempt {row['attempt']} succeeded for {row['cured']:,} of {row['tried']:,} runs"
-        for row in change["attempts"]
+    return Chart(
+        title="Retried runs",
+        shape="bars",
+        unit="count",
+        labels=tuple(f"Attempt {row['attempt']}" for row in attempts),
+        series={
+            "succeeded": tuple(row["cured"] for row in attempts),
+            "failed": tuple(row["tried"] - row["cured"] for row in attempts),
+        },
+        tones=("good", "bad"),
     )
 
 
-def peak_figure(plan: types.BalancePlan) -> Figure:
+def peak_chart(plan: types.BalancePlan) -> Chart:
     """Chart the starts in the hour from just before the busiest minute, now and after the moves."""
-    before = plan["before"]["per_minute"]
+    before, after = plan["before"]["per_minute"], plan["after"]["per_minute"]
     first = max(0, before.index(max(before)) - 5)
-    minutes = range(first, min(len(before), first + 60))
-    bars = [
-        {
-            "type": "bar",
-            "name": name,
-            "x": [f"{minute // 60:02}:{minute % 60:02}" for minute in minutes],
-            "y": [peak["per_minute"][minute] for minute in minutes],
-            "marker": {"color": color},
-        }
-        for name, peak, color in (
-            ("current", plan["before"], STATUS_COLOR["failed"]),
-            ("recommended", plan["after"], ACCENT),
-        )
-    ]
-    figure = category_figure(bars, height=HEIGHT_PX)
-    figure["layout"]["barmode"] = "overlay"
-    figure["layout"]["xaxis"] |= {"tick0": 5, "dtick": 15, "title": {"text": "UTC"}}
-    figure["layout"]["yaxis"] |= count_axis(max(before)) | {"title": {"text": "starts"}}
-    return figure
+    hour = slice(first, first + 60)
+    return Chart(
+        title="Starts per minute",
+        shape="grouped_bars",
+        unit="count",
+        axis="time",
+        x_title="Starts per minute, UTC",
+        labels=tuple(
+            f"{plan['day'][:10]}T{minute // 60:02}:{minute % 60:02}"
+            for minute in range(len(before))[hour]
+        ),
+        series={"current": (*before[hour],), "suggested": (*after[hour],)},
+        tones=(),
+        colors=(GREY, ACCENT),
+    )

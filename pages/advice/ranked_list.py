@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets import descriptions
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, first_job, offer_history
 from engine.core.english import counted
@@ -95,9 +94,7 @@ def _crowded_minute(console: Console, namespace: str | None) -> bool:
                 _crowded_minute_summary(plan, with_disabled)
                 move_button(console, plan["moves"], with_disabled)
             with chart:
-                explore(
-                    evidence.peak_figure(plan), key="evidence_peak", alt=descriptions.herd(plan)
-                )
+                draw_chart(evidence.peak_chart(plan), key="peak", height=evidence.HEIGHT_PX)
     undoable_batches(console, plan)
     return bool(plan["moves"] or plan["batches"])
 
