@@ -57,12 +57,14 @@ def failures_by_hour(job_id: str) -> RunView:
 
 def _view(anomaly: types.Finding) -> RunView:
     jobs = sorted({anomaly["job_id"], *(one["job_id"] for one in anomaly.get("members", ()))})
-    by = "job" if len(jobs) > 1 else ""
+    # A scheduler gap, like an outage that an earlier release recorded, does not list its jobs.
+    is_unlisted = anomaly["unit"] == "jobs" and len(jobs) == 1 and not anomaly.get("group_id")
+    by = "job" if is_unlisted or len(jobs) > 1 else ""
     if anomaly["detector"] == "failing_hour" and not by:
         return failures_by_hour(anomaly["job_id"])
     tallies = {"failures": "failures" if by else "failure_rate", "cadence": "runs"}
     measure = tallies.get(anomaly["signal"]) or measure_named(anomaly.get("metric", ""))
-    if len(jobs) > JOBS_MAX:
+    if is_unlisted or len(jobs) > JOBS_MAX:
         return RunView(namespace=anomaly["namespace"], measure=measure, by=by)
     return RunView(jobs=jobs, measure=measure, by=by)
 

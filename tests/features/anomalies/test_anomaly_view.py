@@ -35,7 +35,7 @@ def view_of(every=timedelta(minutes=5), ended_at=None, **fields):
         ({}, "duration", 2),
         ({"signal": "metric", "metric": "lag_seconds", "unit": "s"}, "metric:lag_seconds", 2000),
         ({"signal": "failures", "unit": "share", "high": 0.3}, "failure_rate", 0.3),
-        ({"signal": "failures", "unit": "jobs"}, "failure_rate", None),
+        ({"signal": "failures", "unit": "jobs", "group_id": "g"}, "failure_rate", None),
         ({"signal": "failures", "members": [{"job_id": "job_2"}]}, "failures", None),
         ({"signal": "cadence", "unit": "s"}, "runs", None),
         ({"signal": "mixed", "unit": "sigma"}, "duration", None),
@@ -65,3 +65,9 @@ def test_a_failing_hour_is_shown_in_the_zone_of_its_job():
 
 def test_a_backfilled_run_is_marked_where_it_ended():
     assert view_of(ended_at="2026-06-09T00:00:00Z")[1].end.startswith("2026-06-09")
+
+
+@pytest.mark.parametrize("signal", ["cadence", "failures"])
+def test_a_shared_anomaly_without_members_shows_the_jobs_of_its_namespace(signal):
+    view = view_of(signal=signal, unit="jobs", namespace="shop")[0].view
+    assert (view.jobs, view.namespace, view.by) == ([], "shop", "job")
