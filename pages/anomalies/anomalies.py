@@ -286,13 +286,13 @@ def _show_anomaly(console: Console, identity: str) -> None:
         data = scored_runs(
             console, finding["job_id"], finding["detector"], finding.get("metric", "")
         )
-        anomaly_chart(console, finding, data)
+        period = anomaly_chart(console, finding, data)
         _affected_runs(console, finding, affected)
         _actions(console, finding)
         if members := finding.get("members"):
             _members(console, finding, members)
     if data:
-        detection_method(console, data, expanded=DETECTOR in st.query_params)
+        detection_method(console, data, expanded=DETECTOR in st.query_params, until=period.until)
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 

@@ -30,19 +30,23 @@ _SINGLE_JOB_DETECTORS = {"shared_failure": "failure_spike", "shared_gap": "caden
 
 
 def scored_runs(
-    console: Console, job: str, detector: str = "", metric: str = ""
+    console: Console, job: str, detector: str = "", metric: str = "", until: str | None = None
 ) -> types.Anomalies | None:
     """Return a job's latest runs as the URL's detector scores them, or else the given one."""
     name = st.query_params.get(DETECTOR) or _SINGLE_JOB_DETECTORS.get(detector, detector)
     try:
-        return console.client.jobs.anomalies(job, detector=name or None, metric=metric or None)
+        return console.client.jobs.anomalies(
+            job, detector=name or None, metric=metric or None, until=until
+        )
     except ApiError as error:
         show_error(error)
         return None
 
 
-def anomaly_chart(console: Console, anomaly: types.Finding, data: types.Anomalies | None) -> None:
-    """Show an anomaly, the time around it and what was expected."""
+def anomaly_chart(
+    console: Console, anomaly: types.Finding, data: types.Anomalies | None
+) -> TimeRange:
+    """Show an anomaly, the time around it and what was expected, and return that period."""
     if data and data["enough"] and data["detector"] != "failing_hour":
         st.markdown(_badge(data))
     times = [run["scheduled_time"] for run in data["runs"]] if data else []
@@ -55,10 +59,16 @@ def anomaly_chart(console: Console, anomaly: types.Finding, data: types.Anomalie
         view_chart(console, spec, key=f"anomaly_{anomaly['id']}", height=320, anomaly=mark)
     except ApiError as error:  # the user can still respond to the anomaly
         show_error(error)
+    return spec.period
 
 
-def detection_method(console: Console, data: types.Anomalies, *, expanded: bool) -> None:
-    """Show the detector selector, whose value is stored in the URL, and the detector's chart."""
+def detection_method(
+    console: Console, data: types.Anomalies, *, expanded: bool, until: str | None = None
+) -> None:
+    """Show the detector selector, whose value is stored in the URL, and the detector's chart.
+
+    The chart ends at `until`, because the latest runs may not reach back to an anomaly.
+    """
     detectors = {detector["name"]: detector for detector in data["detectors"]}
     titles = {name: detector["title"] for name, detector in detectors.items()}
     if not data.get("metric"):
@@ -76,6 +86,9 @@ def detection_method(console: Console, data: types.Anomalies, *, expanded: bool)
             width=320,
         )
         st.markdown(plain(detectors[data["detector"]]["explanation"]))
+        if until and box.open:
+            metric = data.get("metric", "")
+            data = scored_runs(console, data["job_id"], data["detector"], metric, until) or data
         if not data["enough"]:
             count = len(data["runs"])
             reason = (
@@ -85,16 +98,16 @@ def detection_method(console: Console, data: types.Anomalies, *, expanded: bool)
             )
             st.caption(f"Not enough data: {reason}.")
         elif box.open:
-            _scores(console, data, titles[data["detector"]])
+            _scores(console, data, titles[data["detector"]], until or "")
 
 
-def _scores(console: Console, data: types.Anomalies, title: str) -> None:
+def _scores(console: Console, data: types.Anomalies, title: str, until: str) -> None:
     since, zone = data["runs"][0]["scheduled_time"], console.zone_of(data)
     if data["detector"] == "failing_hour":
-        period = TimeRange.parse(since, zone=data.get("timezone") or "UTC")
+        period = TimeRange.parse(since, until, zone=data.get("timezone") or "UTC")
         view_chart(console, ChartSpec(failures_by_hour(data["job_id"]), period), key="hours")
         return
-    st.markdown(f"{_badge(data)} :gray[{data['verdict']['words']}]")
+    st.markdown(f"{'' if until else _badge(data)} :gray[{data['verdict']['words']}]")
     chart, runs = detector_chart(data, title, zone)
     alt = descriptions.report_chart(msgspec.to_builtins(chart))
     point = clicked_point(plot(chart, 320), key=f"scores_{data['job_id']}_{title}", alt=alt)
@@ -105,7 +118,7 @@ def _scores(console: Console, data: types.Anomalies, title: str) -> None:
     unit = f" · unit: {plain(data['unit'])}" if chart.unit == "exact" else ""
     st.caption(f"Each dot is {dot}. Click it to open the run{unit} · times in {zone}")
     view = RunView(jobs=[data["job_id"]], measure=measure_named(data.get("metric", "")))
-    spec = ChartSpec(view, TimeRange.parse(since, zone=zone))
+    spec = ChartSpec(view, TimeRange.parse(since, until, zone=zone))
     console.link("Explore these runs", "explore", **spec.params(console))
 
 

@@ -30,7 +30,17 @@ from analytics.models.detector import (
 from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
 from app.api import body
-from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, node_of, services_of
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    instant,
+    node_of,
+    services_of,
+)
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job, find_job_id
 from app.api.paging import page_of
@@ -55,13 +65,14 @@ from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.wiring import anomaly_monitor
 from app.features.anomalies.writes import FindingWrites
 from app.writes.job_refs import lookup_job
-from engine.core.clock import rfc3339
+from engine.core.clock import HOUR_US, rfc3339
 from engine.core.english import counted
 from engine.core.errors import ChronosError
 from engine.core.extras import missing_extra
 from engine.core.ids import qualified_ref
 from engine.core.registry import UnknownName
 from engine.guard.caller import access_of
+from engine.history.readable import Ended
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
 from engine.model.jobs.job import Job
 from engine.state.rules.findings import ANOMALY_RETENTION_US
@@ -447,19 +458,25 @@ async def job_anomalies(
         str,
         Query(description="Score this metric, `cpu_ms` or `peak_memory_bytes`, not the duration."),
     ] = "",
+    until: Annotated[
+        str | None, Query(description="Score the latest runs before this time (RFC 3339).")
+    ] = None,
 ) -> Reply[Anomalies]:
     """Score a job's latest runs with one anomaly detector.
 
     The response has each run's value and expected range, which runs were outside it, and the job's
     version changes.
     """
+    services, until_us = services_of(request), instant(until, "until") if until else None
     return fetched(
         request,
-        await run_in_threadpool(_anomalies, services_of(request), ref, detector, runs, metric),
+        await run_in_threadpool(_anomalies, services, ref, detector, runs, metric, until_us),
     )
 
 
-def _anomalies(services: Services, ref: str, name: str | None, most: int, metric: str) -> Anomalies:
+def _anomalies(
+    services: Services, ref: str, name: str | None, most: int, metric: str, until_us: int | None
+) -> Anomalies:
     queries, job = services.queries, lookup_job(services.view, ref)
     imported = None if job else queries.imported_job(qualified_ref(ref))
     if imported is None:
@@ -477,11 +494,19 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int, metric
         raise invalid("detector", f"{name} does not examine metrics", "use " + " or ".join(names))
     by_hour = name in SUSTAINED_DETECTORS
     count = max(most, lookback_runs(name) if by_hour else runs_needed())
+    if by_hour and until_us is not None:  # the query of hours always returns the latest ones
+        count += max(0, services.clock.now_us() - until_us) // HOUR_US
     if metric:
-        table = queries.job_metrics(job_id, count, by_hour=by_hour, metric=metric)
+        table = queries.job_metrics(
+            job_id, count, by_hour=by_hour, metric=metric, until_us=until_us
+        )
     else:
-        table = queries.job_runs(job_id, count, by_hour=by_hour, scheduled_only=False)
+        table = queries.runs_of_jobs(
+            [job_id], count, Ended(None, until_us), by_hour=by_hour, scheduled_only=False
+        )
     past = replace(Runs.of_table(table, zone), metric=metric)
+    if by_hour and until_us is not None:
+        past = past.only(past.at_us <= until_us)
     if job and not by_hour:
         past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
     # Of a job's scheduled and event runs, show the series that was unusual most recently.

@@ -2128,6 +2128,7 @@ class Jobs(Asking):
         detector: str | None = None,
         runs: int | None = None,
         metric: str | None = None,
+        until: str | None = None,
     ) -> types.Anomalies:
         """Score a job's latest runs with one anomaly detector.
 
@@ -2137,11 +2138,12 @@ class Jobs(Asking):
         Args:
             detector: Name of the detector. Defaults to `duration_outlier`.
             metric: Score this metric, `cpu_ms` or `peak_memory_bytes`, not the duration.
+            until: Score the latest runs before this time (RFC 3339).
         """
         result: types.Anomalies = self._asks(
             "GET",
             f"/api/v1/jobs/{job_ref(ref)}/anomalies",
-            {"detector": detector, "runs": runs, "metric": metric},
+            {"detector": detector, "runs": runs, "metric": metric, "until": until},
         )
         return result
 

@@ -98,6 +98,7 @@ async def test_invalid_request_is_rejected_with_its_field(
         ("POST", f"/api/v1/findings/{identity}/mute?note={'x' * 1001}", 400, "note"),
         ("GET", "/api/v1/jobs/default/a/anomalies?detector=magic", 400, "detector"),
         ("GET", "/api/v1/jobs/default/a/anomalies?runs=0", 400, "runs"),
+        ("GET", "/api/v1/jobs/default/a/anomalies?until=soon", 400, "until"),
     ):
         response = await client.request(method, path)
         assert response.status_code == status, (path, response.text)

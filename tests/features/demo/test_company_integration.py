@@ -60,6 +60,20 @@ def keys_of(block: Any) -> Iterator[str]:
             yield from keys_of(child)
 
 
+def test_the_detector_chart_reaches_back_to_an_old_anomaly(node: Node, console: Pages) -> None:
+    def outages() -> Any:
+        return get(node, "findings?type=failures&state=resolved")["findings"]
+
+    wait_for(lambda: len(outages()) >= 3, what="outages")
+    oldest = min(outages(), key=lambda anomaly: anomaly["first_at"])
+    app = console.open("anomalies.anomalies", finding=oldest["id"], detector="failure_spike")
+    times = orjson.loads(app.get("plotly_chart")[1].proto.spec)["data"][0]["x"]
+    assert in_utc(times[0]) < in_utc(oldest["first_at"]) < in_utc(times[-1])
+    hours = f"jobs/{oldest['job_id']}/anomalies?detector=lasting_change&until="
+    assert get(node, hours + oldest["last_at"])["runs"][-1]["scheduled_time"] <= oldest["last_at"]
+    assert not get(node, hours + "2001-01-01T00:00:00Z")["enough"]
+
+
 def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> None:
     wait_for(
         lambda: get(node, "findings?type=failures&state=resolved")["total"] >= 3, what="outages"
