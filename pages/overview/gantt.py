@@ -35,7 +35,15 @@ Markers that are closer together are drawn as a dotted line.
 AROUND_PX: Final = 78
 """Height that the legend and the axis need."""
 LATE_MS: Final = 1_000
-_STATUSES_BY_SEVERITY: Final = ("failed", "unknown", "skipped", "cancelled", "running", "success")
+_STATUSES_BY_SEVERITY: Final = (
+    "failed",
+    "unknown",
+    "missed",
+    "skipped",
+    "cancelled",
+    "running",
+    "success",
+)
 
 Json = dict[str, Any]
 
@@ -67,7 +75,7 @@ def gantt(board: types.Timeline, zone: str) -> Json:
     planned: list[Json] = []
     dotted_lines: list[Json] = []
     for row, lane in enumerate(board["lanes"]):
-        drawn = [mark for mark in lane["marks"] if mark["kind"] != "planned"]
+        drawn = [with_missed(mark) for mark in lane["marks"] if mark["kind"] != "planned"]
         coming = [_planned(mark, row, frame) for mark in lane["marks"] if mark["kind"] == "planned"]
         for mark, level, levels in _levels(drawn, lane, frame):
             top, height = _bar_position(row, level, levels)
@@ -111,6 +119,14 @@ def gantt(board: types.Timeline, zone: str) -> Json:
 
 
 # ---- marks --------------------------------------------------------------------------------------
+
+
+def with_missed(mark: types.Mark) -> types.Mark:
+    """Return a mark in which missed fire times have a status of their own."""
+    missed = mark.get("missed", {})
+    counts = {status: count - missed.get(status, 0) for status, count in mark["counts"].items()}
+    status = "missed" if missed.get(mark["status"]) else mark["status"]
+    return {**mark, "status": status, "counts": counts | {"missed": sum(missed.values())}}
 
 
 def _extent(mark: types.Mark, frame: Frame) -> tuple[float, float]:
@@ -201,8 +217,8 @@ def _tooltip_fields(mark: types.Mark, frame: Frame) -> Json:
         parts = [f"{count} {status}" for status, count in mark["counts"].items() if count]
         summary, go = f"{mark['runs']} runs: {', '.join(parts)}", f"zoom:{first:.0f}:{last:.0f}"
     else:
-        fires = mark["counts"].get("skipped", 0)
-        summary = f"{fires} fires skipped" if fires > 1 else mark["status"]
+        fires = mark["counts"].get(mark["status"], 0)
+        summary = f"{fires} fires {mark['status']}" if fires > 1 else mark["status"]
         go = f"run:{mark['execution_id']}"
     return {
         "go": go,

@@ -33,7 +33,7 @@ from app.console.widgets.time_range import (
 )
 from engine.model.jobs.tags import split_tag
 from engine.model.parameter import quote_literal, tag_condition
-from pages.overview.gantt import frame_of, gantt
+from pages.overview.gantt import frame_of, gantt, with_missed
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -207,7 +207,7 @@ def _handle_selection(console: Console, board: types.Timeline, selection: Any) -
 def _table(console: Console, board: types.Timeline) -> None:
     """Show the timeline's bars as a table, for users who cannot use a pointer."""
     rows = [
-        {**mark, "lane": lane["label"]}
+        {**with_missed(mark), "lane": lane["label"]}
         for lane in board["lanes"]
         for mark in lane["marks"]
         if mark["kind"] != "planned"

@@ -116,6 +116,8 @@ class Mark(ResponseModel, _MarkFrom):
     runs: int
     status: str
     counts: dict[str, int]
+    missed: NotRequired[dict[str, int]]
+    """How many of the `counts` of each status are missed fire times."""
     fire: str | None
     to: str | None
     lateness_ms: float | None

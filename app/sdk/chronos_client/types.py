@@ -5586,6 +5586,7 @@ Mark = TypedDict(
         "runs": "int",
         "status": "str",
         "counts": "dict[str, int]",
+        "missed": "NotRequired[dict[str, int]]",
         "fire": "str | None",
         "to": "str | None",
         "lateness_ms": "float | None",

@@ -127,4 +127,5 @@ def _mark(row: tuple[Any, ...]) -> Document:
         "fire": rfc3339(row[8]) if row[1] == 1 else None,
         "lateness_ms": row[9],
         "counts": dict(zip(COUNTS, row[10:15], strict=True)),
+        "missed": {"skipped": row[15], "cancelled": row[16]},
     }

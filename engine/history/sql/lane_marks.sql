@@ -25,7 +25,9 @@ SELECT
     count(*) FILTER (status = 'failed') AS failed,
     coalesce(sum(fires) FILTER (status = 'skipped'), 0)::BIGINT AS skipped,
     count(*) FILTER (status = 'cancelled') AS cancelled,
-    count(*) FILTER (status = 'unknown') AS "unknown"
+    count(*) FILTER (status = 'unknown') AS "unknown",
+    coalesce(sum(missed) FILTER (status = 'skipped'), 0)::BIGINT AS missed_skipped,
+    count(*) FILTER (status = 'cancelled' AND missed > 0) AS missed_cancelled
 FROM placed
 GROUP BY lane, cell, slot, if(cell = 0, raft_index, 0), if(cell = 0, raft_pos, 0)
 ORDER BY lane, from_us

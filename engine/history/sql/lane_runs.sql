@@ -4,7 +4,7 @@
 WITH spans AS (
     SELECT
         id, job_id, job_name, namespace, status, is_failure, trigger, lateness_ms, fires, raft_index, raft_pos,
-        started_at,
+        started_at, missed,
         epoch_us(scheduled_time) AS fire_us,
         epoch_us(coalesce(started_at, scheduled_time)) AS began_us,
         epoch_us(CASE WHEN status = 'skipped' THEN coalesce(scheduled_until, scheduled_time)

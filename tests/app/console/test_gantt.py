@@ -128,3 +128,11 @@ def test_the_most_lanes_fit_on_one_screen_below_the_time_axis() -> None:
     spec = gantt({"since": at(0), "until": at(60), "now": at(50), "lanes": [lane] * 40}, "UTC")
     assert spec["height"] <= 800
     assert spec["encoding"]["x"]["axis"]["orient"] == "top"
+
+
+def test_missed_fire_times_are_not_drawn_as_skipped() -> None:
+    lost = mark(1, 2, status="skipped", counts={"skipped": 3}, missed={"skipped": 3})
+    (bar,) = values(draw_gantt(lost), BARS)
+    assert (bar["status"], bar["what"]) == ("missed", "3 fires missed")
+    merged = draw_gantt(lost | {"runs": 2, "counts": {"skipped": 4}})
+    assert [bar["status"] for bar in values(merged, BARS)] == ["missed", "skipped"]
