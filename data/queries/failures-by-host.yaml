@@ -1,7 +1,7 @@
 title: "Failures by host"
 description: "The failed runs of a period by the host in their URL. Commands and SQL jobs have none."
 sql: |
-  SELECT coalesce(nullif(regexp_extract(url, '^[A-Za-z][A-Za-z0-9+.-]*://(?:[^/?#@]*@)?([^/?#]+)', 1), ''), '(no host)') AS host,
+  SELECT coalesce(nullif(regexp_extract(url, '^[A-Za-z][A-Za-z0-9+.-]*://(?:[^/?#@]*@)?([^/?#]+)', 1), ''), 'unknown') AS host,
     count(*) AS failures, count(DISTINCT job) AS jobs, min(completed_at) AS first_seen, max(completed_at) AS last_seen,
     arg_max(job, completed_at) AS latest_job
   FROM named_runs WHERE is_failure AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
