@@ -3,14 +3,27 @@
 from __future__ import annotations
 
 import re
+from typing import Final
 
 from msgspec.structs import replace
 
 from analytics.reports.parameters import ReportParameters
+from engine.core.clock import rfc3339
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
 from engine.history.storage.views import COMPUTED, EXPORTED, NAMED_RUNS, PUBLISHED, RUNS, STEP_RUNS
-from engine.model.parameter import quote_literal, tag_condition
+from engine.model.parameter import as_subquery, quote_literal, tag_condition
+
+_TIMES: Final = (
+    "fire_time",
+    "completed_at",
+    "scheduled_time",
+    "happened_at",
+    "logged_at",
+    "last_at",
+    "day",
+)
+"""The first of these columns that a table has decides to which period a row belongs."""
 
 
 def row_filters(parameters: ReportParameters) -> dict[str, str]:
@@ -32,9 +45,28 @@ def filtered_sql(sql: str, parameters: ReportParameters, *, has_steps: bool) -> 
         for name, table in PUBLISHED.items()
         if name in words and (tests := _tests(table, replace(parameters, upto=None)))
     ]
-    if not tables:
-        return sql
-    return "WITH " + ",\n".join(tables) + f"\nFROM (\n{sql.strip().removesuffix(';')}\n)"
+    return _with_tables(sql, tables)
+
+
+def sql_in_period(sql: str, parameters: ReportParameters) -> str:
+    """Return a query that reads only the rows of the report's period, in tables that have times."""
+    words, tables = set(re.findall(r"\w+", sql.lower())), []
+    for name, table in PUBLISHED.items():
+        if name in words and (column := next((c for c in _TIMES if c in table.names), None)):
+            time = (
+                f"timezone({quote_literal(parameters.zone)}, day::TIMESTAMP)"
+                if column == "day"
+                else column
+            )
+            since, until = rfc3339(parameters.since_us), rfc3339(parameters.until_us)
+            tables.append(
+                f"{name} AS (FROM {name} WHERE {time} >= '{since}' AND {time} < '{until}')"
+            )
+    return _with_tables(sql, tables)
+
+
+def _with_tables(sql: str, tables: list[str]) -> str:
+    return "WITH " + ",\n".join(tables) + f"\nFROM {as_subquery(sql)}" if tables else sql
 
 
 def _tests(table: Table, parameters: ReportParameters) -> list[str]:

@@ -34,7 +34,7 @@ from analytics.reports.registry import kinds
 from app.api.job_lookup import unknown_job
 from app.api.problems import Refusal, not_found
 from app.features.reports.definitions import Definition, list_definitions
-from app.features.reports.filters import filtered_sql, row_filters
+from app.features.reports.filters import filtered_sql, row_filters, sql_in_period
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
@@ -157,7 +157,7 @@ class ReportGenerator:
     def _draw(self, view: RunView) -> ViewChart:
         """Draw a view of the report's rows. Its SQL has the report's filters written into it."""
         self._check_deadline()
-        jobs = [self._find_job(ref, view.namespace or None)[1] for ref in view.jobs]
+        jobs = [self._job_of_view(ref, view.namespace or None) for ref in view.jobs]
         parameters = self._filters
         period = Period(parameters.since_us, parameters.until_us, parameters.zone)
         context = replace(
@@ -275,10 +275,11 @@ class ReportGenerator:
             for index, chart in enumerate(section.charts if self._has_all_rows else ())
         )
         has_points = any(chart.labels for chart in section.charts)
-        notes = () if has_points else ("There is nothing to draw in this period.",)
+        notes = () if has_points else ("Nothing matches this period and these filters.",)
         return structs.replace(section, tables=tables, prose=section.prose + notes)
 
     def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
+        query, notes = self._in_period(query) if part.is_tile else (query, ())
         self.queries.append(self._describe_query(part, query))
         with _naming(query):
             rows = self.run(query, part.parameters)
@@ -290,7 +291,18 @@ class ReportGenerator:
             is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
             self.has_rows |= bool(result.rows) and not is_backdrop
             section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
-            return structs.replace(section, charts=self._charts(part, query, rows))
+            return structs.replace(
+                section, prose=section.prose + notes, charts=self._charts(part, query, rows)
+            )
+
+    def _in_period(self, query: Query) -> tuple[Query, tuple[str, ...]]:
+        """Limit a tile's query to the report's period, or else return a note that it ignores it."""
+        if self._period_values(query).keys() & {"since", "until", "previous"}:
+            return query, ()
+        sql = sql_in_period(query.spec.sql, self._parameters)
+        if query.is_built_in or sql == query.spec.sql:  # a built-in one has a period of its own
+            return query, ("This query does not depend on the report's period.",)
+        return Query(structs.replace(query.resource, body=query.resource.body | {"sql": sql})), ()
 
     def _charts(self, part: ReportPart, query: Query, rows: QueryResult) -> tuple[Chart, ...]:
         """Draw a part's whole result, or its first rows if it has a limit or only they fit."""
@@ -323,6 +335,16 @@ class ReportGenerator:
                 tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs
             ),
         )
+
+    def _job_of_view(self, ref: str, namespace: str | None) -> str:
+        """Return a job's ID. A scheduled report cannot see the jobs that its filters exclude."""
+        try:
+            return self._find_job(ref, namespace)[1]
+        except Refusal:
+            scope = self._parameters.namespace or self._parameters.job.rpartition("/")[0]
+            if not scope or qualified_ref(ref, namespace).startswith(f"{scope}/"):
+                raise
+            return ref  # matches no run
 
     def _find_job(self, ref: str, namespace: str | None) -> tuple[str, str]:
         """Return the filter for a job, which includes its former names, and the job's ID."""

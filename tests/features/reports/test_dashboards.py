@@ -207,3 +207,13 @@ def test_only_days_without_a_time_start_in_the_zone_of_the_report(api):
         ends(*period)[1],
     )
     assert all(end.endswith("-01T00:00:00Z") for end in ends("--period", "previous-month"))
+
+
+def test_the_period_drives_a_pinned_query_or_the_tile_says_that_it_does_not(api):
+    queries = {"runs": "count(*) FROM runs;", "stored": "count(*) FROM executions", "fixed": "7"}
+    for name, sql in queries.items():
+        api.queries.create({"name": name, "sql": f"SELECT {sql}"})
+    parts = [*({"query": name, "width": 4} for name in queries), "runs"]
+    sections = generate(api, "periods", parts)["sections"]
+    assert [one["tables"][0]["rows"][0][0] for one in sections] == [40, 40, 7, 80]
+    assert [bool(one["prose"]) for one in sections] == [False, False, True, False]
