@@ -22,7 +22,7 @@ from app.console.namespace_switcher import namespace_switcher, show_chosen_names
 from app.console.navigation import ConsolePage, find_pages
 from app.console.session import Console, connect, sync_browser_url
 from app.console.together.presence import show_presence
-from app.console.widgets.browser_history import install_back_button_handler
+from app.console.widgets.browser_scripts import install_browser_scripts
 from app.console.widgets.format import plain
 from app.console.widgets.live import showing_errors
 from app.console.widgets.palette import palette
@@ -63,7 +63,7 @@ def main() -> None:
         menu.show_entries()
         user_menu(console, targets.get("manual"))
         sidebar_footer(console)
-        install_back_button_handler()
+        install_browser_scripts()
     st.html(STYLE)
     console.show_flash()
     sync_browser_url(chosen.url_path)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final, get_args
+from urllib.parse import unquote
 
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import SIDEBAR_PARAMS, Console
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import PREFIX, SELECTED, ChartSpec
+from app.console.widgets.view_chart import PREFIX, SELECTED, ChartSpec, join_jobs
 from engine.core.ids import is_job_id
 from engine.model.run_view import (
     DEFAULT_GROUPINGS,
@@ -38,7 +39,8 @@ KINDS: Final = {
 
 def view_controls(console: Console, period: TimeRange) -> dict[str, Any]:
     """Show the controls, and return the fields of the view. Those from a link may be invalid."""
-    first, second = (st.container(horizontal=True, vertical_alignment="bottom") for _ in range(2))
+    first = st.container(horizontal=True, vertical_alignment="bottom")
+    second = st.container(horizontal=True, vertical_alignment="center")
     tags = [tag["name"] for tag in console.client.list_groups()["tags"]]
     with first:
         fields = _jobs(console, tags)
@@ -87,7 +89,7 @@ def view_controls(console: Console, period: TimeRange) -> dict[str, Any]:
 def _jobs(console: Console, tags: list[str]) -> dict[str, Any]:
     listed = console.client.jobs.list(limit=JOBS_OFFERED, namespace=console.namespace or None)
     names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in listed.first()["jobs"]}
-    chosen = [names.get(ref, ref) for ref in _in_url("jobs").split(",") if ref]
+    chosen = [names.get(ref, ref) for ref in map(unquote, _in_url("jobs").split(",")) if ref]
     jobs = st.multiselect(
         "Jobs",
         sorted({*names.values(), *chosen}),
@@ -145,7 +147,7 @@ def _bound(field: str, value: object) -> dict[str, Any]:
         }
         if new:
             params[PREFIX + field] = (
-                ",".join(new) if isinstance(new, list) else "true" if new is True else new
+                join_jobs(new) if isinstance(new, list) else "true" if new is True else new
             )
         show_params(params)
 

@@ -84,7 +84,7 @@ def _toolbar(console: Console, spec: ChartSpec, drawn: types.RunChart) -> bool:
     """Show the actions below the chart, and return whether dragging zooms."""
     mode = COMPARE
     with st.container(horizontal=True, vertical_alignment="center"):
-        if not drawn["runs"]:
+        if not drawn["chart"]["labels"]:
             st.caption("Choose a longer period or other jobs, or import past runs.")
             console.link("Import history", "import_history")
             return False

@@ -79,7 +79,7 @@ class ReportView:
     def _section(self, section: Section, parts: list[int], key: str) -> None:
         console, tile = self._console, section.layout
         spec = None if tile.view is None else self._chart_spec(section)
-        if spec and tile.runs:
+        if spec and section.charts and section.charts[0].labels:
             (chart,) = section.charts
             drawn: Any = {
                 "chart": msgspec.to_builtins(chart) | {"title": section.title},

@@ -111,7 +111,8 @@ def _on_demand_report(console: Console) -> None:
         "key": "report",
         "bind": "query-params",
     }
-    if (linked := st.query_params.pop(DASHBOARD, None)) in kinds:
+    options["on_change"] = partial(st.query_params.pop, DASHBOARD, None)
+    if (linked := st.query_params.get(DASHBOARD)) in kinds:
         st.session_state["report"] = linked
     top = st.container(horizontal=True, vertical_alignment="center")
     if len(names) > BUTTONS_MAX:

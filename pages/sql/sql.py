@@ -111,7 +111,7 @@ def _fill(query: types.Query | None) -> None:
     if query and st.session_state.get(FILLED_WITH) != st.query_params[QUERY]:
         st.session_state[FILLED_WITH] = st.query_params[QUERY]
         st.session_state[TEXT] = query["sql"]
-        st.session_state[library.RUN_NOW] = not linked
+        st.session_state[library.RUN_NOW] = not linked or linked.strip() == query["sql"].strip()
     if linked and st.session_state.get(LINKED) != linked:
         st.session_state[LINKED] = st.session_state[TEXT] = linked
 

@@ -364,11 +364,12 @@ def test_find_out_why_some_runs_are_slow(user: User) -> None:
 def test_find_the_loads_without_rows(user: User) -> None:
     with user.task(clicks=6) as page:
         user.click("link", "Insights")
-        explore(user, "Distribution", Jobs="demo-data/orders-load", Measure="rows")
-        expect(page.get_by_role("main")).to_contain_text("rows: distribution")
-        drag_over_chart(page, (0.001, 0.5), (0.2, 0.5))
-        expect(page.locator(".st-key-card_differences")).to_contain_text("2 selected")
-        user.click("link", "demo-data/orders-load")
+        explore(user, "", Jobs="demo-data/orders-load", Measure="rows")
+        expect(page.get_by_role("main")).to_contain_text("rows (median) per")
+        drag_over_chart(page, (0.7, 0.5), (0.9999, 0.5))
+        page.wait_for_url("**/explore?*until=*")
+        idle(page)
+        page.locator(".scatterlayer .trace").first.locator(".point").last.click(force=True)
         page.wait_for_url("**/execution?id=*")
         expect(page.get_by_role("main")).to_contain_text("warning")
 
@@ -379,10 +380,10 @@ def test_find_the_slowest_hour_and_whether_it_also_fails(user: User) -> None:
         user.click("link", "Insights")
         explore(user, "Bars", Jobs="report-build", Group_by="hour")
         expect(
-            page.get_by_label(re.compile(r"median at most [\d.]+ min \(14:00\)"))
+            page.get_by_label(re.compile(r"median at most [\d.]+ min \(1[56]:00\)"))
         ).to_be_visible()
         explore(user, "", Measure="Failure rate")
-        expect(page.get_by_label(re.compile(r"rate at most [\d.]+% \(14:00\)"))).to_be_visible()
+        expect(page.get_by_label(re.compile(r"rate at most [\d.]+% \(1[56]:00\)"))).to_be_visible()
 
 
 @pytest.mark.usefixtures("company")

@@ -28,10 +28,11 @@ def draw_chart(chart: Chart, *, key: str, height: int = 280) -> None:
 
 def clicked_point(figure: Figure, *, key: str, alt: str) -> dict[str, Any]:
     """Show a figure, and return the bar or point that the user clicked, or an empty dict."""
-    event: Any = st.plotly_chart(
+    event = st.session_state.get(key)  # Streamlit drops the event of a figure that has changed
+    st.plotly_chart(
         figure, key=key, alt=alt, config=CONFIG, on_select="rerun", selection_mode="points"
     )
-    return dict(next(iter(event["selection"]["points"]), {}))
+    return dict(next(iter(event["selection"]["points"]), {})) if event else {}
 
 
 def explore_days(

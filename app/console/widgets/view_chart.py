@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -37,7 +38,10 @@ PREFIX: Final = "view_"
 """The URL has each field of a view under its name with this prefix."""
 SELECTED: Final = "selected"
 ZONE: Final = "view_zone"
+LEGEND_HEIGHT_MIN: Final = 240
 _EVENTS: Final = "_chart_events"
+_CONFIG: Final = CONFIG | {"modeBarButtons": [["toImage"]]}
+"""Plotly's own zoom is left out, because the URL would not have its range."""
 _ANNOTATION_PAGES: Final = {
     "anomaly": ("anomalies", "finding"),
     "incident": ("notifications", "incident"),
@@ -67,7 +71,7 @@ class ChartSpec(NamedTuple):
     def params(self, console: Console, selection: Selection | None = None) -> dict[str, str]:
         """Return the URL parameters that open the view in Explore."""
         fields = self.view.model_dump(exclude_defaults=True)
-        fields |= {"jobs": ",".join(self.view.jobs), "previous": "true" * self.view.previous}
+        fields |= {"jobs": join_jobs(self.view.jobs), "previous": "true" * self.view.previous}
         if self.view.namespace == console.namespace:
             fields["namespace"] = ""
         params = {PREFIX + name: value for name, value in fields.items() if value}
@@ -76,6 +80,11 @@ class ChartSpec(NamedTuple):
         if selection:
             params[SELECTED] = orjson.dumps(selection).decode()
         return params | self.period.params
+
+
+def join_jobs(jobs: Sequence[str]) -> str:
+    """Write jobs as one URL parameter. The name of an imported job can contain a comma."""
+    return ",".join(job.replace("%", "%25").replace(",", "%2C") for job in jobs)
 
 
 class Gesture(NamedTuple):
@@ -129,6 +138,7 @@ def show_chart(
         return None
     zooms &= chart.axis == "time"
     figure = plot(chart, height)
+    figure["layout"]["showlegend"] &= height >= LEGEND_HEIGHT_MIN or bool(spec.view.by)
     is_area = chart.shape == "heatmap" or (bool(chart.dots) and not zooms)
     figure["layout"] |= {"dragmode": "select", "selectdirection": "d" if is_area else "h"}
     if selection:
@@ -137,16 +147,21 @@ def show_chart(
             outline(chart, selection),
         ]
     # A new key clears the selection, which Streamlit would otherwise report on every run.
-    key = f"{key}_{st.session_state.setdefault(_EVENTS, 0)}"
-    event: Any = st.plotly_chart(
+    shown_key, key = f"_{key}_shown", f"{key}_{st.session_state.setdefault(_EVENTS, 0)}"
+    # Streamlit drops the event of a figure that has changed, so it is read before drawing.
+    event = st.session_state.get(key)
+    shown = st.session_state.get(shown_key, chart)
+    st.session_state[shown_key] = chart
+    st.plotly_chart(
         figure,
         key=key,
         alt=descriptions.report_chart(drawn["chart"]),
-        config=CONFIG,
+        config=_CONFIG,
         on_select="rerun",
         selection_mode=["points", "box"],
     )
-    boxes, points = event["selection"].get("box"), event["selection"]["points"]
+    chosen = event["selection"] if event else {}
+    boxes, points = chosen.get("box"), chosen.get("points", [])
     if not (boxes or points):
         return None
     st.session_state[_EVENTS] += 1
@@ -157,8 +172,8 @@ def show_chart(
         )
         return Gesture(spec._replace(period=TimeRange(start, end, zone=spec.period.zone)))
     if boxes:
-        return Gesture(spec, box_selection(chart, boxes[0]))
-    return Gesture(spec, _clicked(console, spec, chart, *points[0]["customdata"]))
+        return Gesture(spec, box_selection(shown, boxes[0]))
+    return Gesture(spec, _clicked(console, spec, shown, *points[0]["customdata"]))
 
 
 def _clicked(

@@ -1,0 +1,21 @@
+"""Installs the scripts that correct Streamlit's Back button, and its clicks in charts."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import streamlit as st
+
+_VIEW: Final = Path(__file__).parent / "scripts_view"
+
+_scripts = st.components.v2.component(
+    "chronos_scripts",
+    html="<span hidden></span>",
+    js="\n".join(file.read_text(encoding="utf-8") for file in sorted(_VIEW.glob("*.js"))),
+)
+
+
+def install_browser_scripts() -> None:
+    """Install the scripts. They take effect once per tab; later calls do nothing."""
+    _scripts(key="scripts")
