@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from analytics.charts.bins import bin_label, histogram_edges, time_step
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, series_colors
+from analytics.charts.units import format_cell
 from analytics.reports.document import Band, Chart, Dots, Shape
 from engine.core.english import WEEKDAYS, counted
 from engine.model.parameter import quote_literal
@@ -92,11 +93,9 @@ class Aggregator:
         is_total, span_s = self._measure.statistic == "total", (end - start).total_seconds()
         has_dots = not (is_total or self._measure.is_tally)
         runs_per_group = self.count // max(1, len(self.groups))
-        least = 16 if has_dots else 48  # without dots, long intervals would hide a short outage
-        step_s = time_step(
-            span_s,
-            INTERVALS_MAX if is_total else min(INTERVALS_MAX, max(least, runs_per_group // 5)),
-        )
+        least = 16 if has_dots else 100  # without dots, long intervals would hide a short outage
+        wanted = runs_per_group if is_total else runs_per_group // 5
+        step_s = time_step(span_s, min(INTERVALS_MAX, max(least, wanted)))
         step = timedelta(seconds=step_s)
         first = start - (start - _MONDAY) % step
         labels = [(first + index * step).isoformat() for index in range(-((first - end) // step))]
@@ -129,14 +128,14 @@ class Aggregator:
 
     def distribution(self) -> Chart:
         """Draw a histogram, in which the groups are stacked."""
-        unit = self._measure.unit
+        unit = "count" if self._measure.sql == "attempts" else self._measure.unit
         edges = histogram_edges(self._low, self._geometric_mean or 0, self._high, unit, self.count)
         labels = {low: bin_label(low, high, unit) for low, high in pairwise(edges)}
-        cases = " ".join(
-            f"WHEN value >= {low:.17e} THEN {i}" for i, low in reversed([*enumerate(labels)])
+        cases = "".join(
+            f"\n  WHEN value >= '{low}' THEN '{low}'::DOUBLE" for low in reversed(labels)
         )
-        counts = self._values(f"CASE {cases} ELSE 0 END AS bin", "count(*)")
-        rows = [(labels[edges[index]], *rest) for index, *rest in counts]
+        counts = self._values(f"CASE{cases}\nEND AS bin_start", "count(*)")
+        rows = [(labels[low], *rest) for low, *rest in counts]
         return self._chart(
             "bars", [*labels.values()], rows, name="runs", unit="count", edges=tuple(edges)
         )
@@ -177,6 +176,15 @@ class Aggregator:
             dots=self._dots("against", "against", ends[-1] - ends[0]),
             note=f"{fit} {self._note}".strip(),
         )
+
+    def comparison(self) -> str:
+        """Return a sentence that compares the whole period with the previous one."""
+        rows = self._run(
+            f"{self._with}SELECT is_previous, {self._statistic} FROM points GROUP BY 1"
+        )
+        texts = {is_previous: format_cell(value, self._measure.unit) for is_previous, value in rows}
+        now, before = texts.get(False, "none"), texts.get(True, "none")
+        return f"Overall: {now}, compared with {before} in the previous period."
 
     def _values(self, x: str, statistic: str = "", more: str = "") -> Rows:
         """Return the rows `(x, series, is_previous, value, *more)`."""
@@ -227,8 +235,8 @@ class Aggregator:
         return Chart(
             title=measure.title,
             shape=shape,
-            labels=tuple(labels) if self.count else (),
-            series={names[key]: tuple(map(values[key].get, labels)) for key in keys if self.count},
+            labels=tuple(labels) if self.groups else (),
+            series={names[key]: tuple(map(values[key].get, labels)) for key in keys if self.groups},
             tones=(),
             faint=tuple(names[key] for key in keys if key[1]),
             **defaults | fields,

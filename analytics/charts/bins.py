@@ -42,6 +42,7 @@ def histogram_edges(low: float, typical: float, high: float, unit: str, count: i
     width = size * round_step(
         max((high - low) / bins, largest / 1e9) / size if high > low else largest / size / 10 or 1
     )
+    width = max(width, 1) if unit == "count" else width
     indexes = range(floor(low / width) - 1, floor(high / width) + 3)
     edges = [float(f"{index * width:.14g}") for index in indexes]
     used = [pair for pair in pairwise(edges) if low < pair[1] and pair[0] <= high]
@@ -57,5 +58,7 @@ def bin_label(low: float, high: float, unit: str) -> str:
     if unit in ("ms", "bytes"):
         size, name = axis_unit(abs(low or high), unit)
         return f"{low / size:,.11g} to {high / size:,.11g} {name}"
+    if unit == "count" and high - low == 1:
+        return f"{low:,.0f}"
     sign = "$" if unit == "money" else ""
     return f"{sign}{low:,.12g} to {sign}{high:,.12g}"

@@ -72,7 +72,9 @@ def query_charts(
     source = f"FROM {as_subquery(sql)} LIMIT {limit}" if limit else sql
     summary = QuerySummary(run, source, result, options, axis)
     if options.kind == "histogram":
-        return _charts(summary.histogram(columns[options.x].unit), options, columns, "category")
+        unit = columns[options.x].unit
+        unit = "ms" if unit == "exact" and options.x.endswith("_ms") else unit
+        return _charts(summary.histogram(unit), options, columns, "category")
     if options.aggregate or options.kind in STACKED:
         return _charts(summary.aggregated(options.aggregate or "total"), options, columns, axis)
     return _charts(summary.extremes(), options, columns, axis)

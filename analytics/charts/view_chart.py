@@ -81,6 +81,8 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
             chart = points.calendar(start.date(), period.position(period.until_us - 1).date())
         case "scatter":
             chart = points.scatter(measure_of(view.against))
+    if view.previous and chart.labels:
+        chart = replace(chart, note=f"{points.comparison()} {chart.note}".strip())
     return ViewChart(replace(chart, title=_title(view, measure, chart)), points.sql, points.count)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
+from math import radians, sin
 from typing import Final, Literal
 
 from reportlab.graphics.shapes import Circle, Drawing, Group, Line, Polygon, PolyLine, String
@@ -55,17 +56,19 @@ class _Plot:
         widest = max(map(_text_width, x_ticks.values()), default=0)
         has_names = chart.axis == "category" and chart.shape != "heatmap" and not chart.edges
         is_slanted = has_names and (widest + 6) * len(x_ticks) > width - 40
-        self._left = max(
-            max(map(_text_width, y_ticks.values())) + 8, widest * (0.85 if is_slanted else 0.5)
-        )
+        degrees, spacing, margin = 0, widest + 6, widest / 2
+        if is_slanted:
+            is_crowded = 14 * len(x_ticks) > width - widest
+            degrees, spacing, margin = (
+                (90, 4.5, 0) if is_crowded else (SLANT_DEGREES, 14, 0.85 * widest)
+            )
+        self._left = max(max(map(_text_width, y_ticks.values())) + 8, margin)
         self._right = width - (0 if is_slanted else widest / 2)
-        self._bottom = (
-            14 + (widest / 2 if is_slanted else 0) + (LINE_HEIGHT if chart.x_title else 0)
-        )
+        self._bottom = 14 + widest * sin(radians(degrees)) + (LINE_HEIGHT if chart.x_title else 0)
         self._top = self._bottom + max(height, (FONT_SIZE + 1) * len(y_ticks))
         self._xs, self._step = [*map(self._x, positions)], max(self._x(gap) - self._x(0), 0.7)
         self.drawing = Drawing(width, self._top + 10)
-        self._draw_axes(x_ticks, y_ticks, 14 if is_slanted else widest + 6, is_slanted=is_slanted)
+        self._draw_axes(x_ticks, y_ticks, spacing, degrees)
 
     def _x(self, position: float) -> float:
         low, high = self._x_ends
@@ -75,9 +78,7 @@ class _Plot:
         low, high = self._y_ends
         return self._bottom + (value - low) / (high - low) * (self._top - self._bottom)
 
-    def _draw_axes(
-        self, x_ticks: Ticks, y_ticks: Ticks, spacing: float, *, is_slanted: bool
-    ) -> None:
+    def _draw_axes(self, x_ticks: Ticks, y_ticks: Ticks, spacing: float, degrees: int) -> None:
         for y, text in zip(map(self._y, y_ticks), y_ticks.values(), strict=True):
             self.drawing.add(_text(self._left - 4, y - 2, text, "end"))
             if self._chart.shape != "heatmap":
@@ -88,9 +89,13 @@ class _Plot:
         for x, label in zip(map(self._x, x_ticks), x_ticks.values(), strict=True):
             if x >= free_from:
                 free_from = x + spacing
-                group = _text(0, 0, label, "end" if is_slanted else "middle")
+                group = _text(0, 0, label, "end" if degrees else "middle")
                 group.translate(x, self._bottom - 10)
-                group.rotate(SLANT_DEGREES if is_slanted else 0)
+                group.rotate(degrees)
+                if degrees == 90:  # smaller letters let every bar keep its name
+                    size = max(min(self._step, FONT_SIZE), spacing) / FONT_SIZE
+                    group.scale(size, size)
+                    group.translate(6, -FONT_SIZE / 3)
                 self.drawing.add(group)
         self.drawing.add(_text((self._left + self._right) / 2, 3, self._chart.x_title, "middle"))
 

@@ -89,6 +89,15 @@ def test_series_and_bands(history, period):
     )
 
 
+def test_the_previous_period_is_drawn_and_counted_even_if_this_one_has_no_runs(history):
+    _, before = generate(history, PERIODS[0])
+    history.fill(executions=before.drop(columns=["start", "end"]))
+    chart = draw(history, PERIODS[0], measure="failures", previous=True)
+    failures = (before.status == "failed").sum()
+    assert sum(chart.series["previous period"]) == failures
+    assert chart.note == f"Overall: none, compared with {failures} in the previous period."
+
+
 def test_the_repeated_hour_of_one_night_is_drawn_twice(history):
     period = period_of("2026-10-25", "2026-10-26", "Europe/Berlin")
     runs, _ = generate(history, period)
