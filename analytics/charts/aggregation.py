@@ -25,7 +25,7 @@ SERIES_MAX: Final = 8
 CATEGORIES_MAX: Final = 40
 """Further groups are combined as `OTHERS`."""
 INTERVALS_MAX: Final = 200
-DOT_COLUMNS, DOT_ROWS = 200, 50
+DOT_COLUMNS, DOT_ROWS = 160, 40
 EXACT_DOTS_MAX: Final = 2_500
 """Up to this many runs each have their own dot."""
 OTHERS: Final = "(others)"
@@ -252,7 +252,7 @@ class Aggregator:
             x_step, y_step = width / DOT_COLUMNS or 1, (self._high - self._low) / DOT_ROWS or 1
             cell = f"floor({position} / {x_step}), floor(value / {y_step})"
         rows = self._run(
-            f"{self._with}SELECT arg_max({x}, value), max(value), count(*), is_failure, "
+            f"{self._with}SELECT arg_max({x}, value)::VARCHAR, max(value), count(*), is_failure, "
             f"arg_max(series, value) FROM points WHERE NOT is_previous GROUP BY {cell}, is_failure "
             "ORDER BY 4, 1, 2"
         )
@@ -260,7 +260,7 @@ class Aggregator:
         dots: dict[str, list[tuple[str, float, int]]] = defaultdict(list)
         for at, value, count, is_failure, group in rows:
             name = (group if group in colors else OTHERS) if self._by else "runs"
-            dots[FAILED if is_failure else name].append((str(at).removesuffix("Z"), value, count))
+            dots[FAILED if is_failure else name].append((at.replace(" ", "T"), value, count))
         colors[FAILED] = STATUS_COLOR[FAILED]
         return tuple(
             Dots(name, colors.get(name, GREY), *zip(*own, strict=True))

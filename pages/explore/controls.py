@@ -83,6 +83,8 @@ def view_controls(console: Console, period: TimeRange) -> dict[str, Any]:
         fields["previous"] = second.toggle(
             "Previous period", **_bound("previous", _in_url("previous") == "true")
         )
+    # A default stays out of the URL, so that it follows the measure and the type of chart.
+    fields |= {name: "" for name in ("statistic", "by") if not _in_url(name)}
     return fields | {"kind": kind, "measure": measure}
 
 

@@ -70,10 +70,13 @@ class PublishedTables:
         self.trusted = self._connect(export_dir)
         self._imported = ImportedSegments(self.trusted)
         self._unused: QueryDatabase | None = None
+        self._parallel: duckdb.DuckDBPyConnection | None = None
 
     def close(self) -> None:
         """Close the SQL worker's databases."""
         self.trusted.close()
+        if self._parallel is not None:
+            self._parallel.close()
         if self._unused is not None:
             self._unused.cursor.close()
 
@@ -83,6 +86,14 @@ class PublishedTables:
             files = QueryFiles()
             self._unused = QueryDatabase(self._connect(files), files)
         return self._unused
+
+    def _parallel_database(self) -> QueryDatabase:
+        """Return an empty schema in a database that is kept, because opening one takes 30 ms."""
+        if self._parallel is None:
+            self._parallel = self._connect(self._export_dir, threads=PARALLEL_THREADS)
+        cursor = self._parallel.cursor()
+        cursor.execute("DROP SCHEMA IF EXISTS query CASCADE; CREATE SCHEMA query; USE query")
+        return QueryDatabase(cursor, QueryFiles())
 
     @contextmanager
     def database(self, query: ValidatedQuery, request: QueryRequest) -> Iterator[QueryDatabase]:
@@ -100,8 +111,7 @@ class PublishedTables:
         names = PUBLISHED if query.lists_tables else query.tables
         locate: Callable[[Path], str]
         if request.is_parallel:  # DuckDB's threads cannot share a file of `QueryFiles`
-            db = self._connect(self._export_dir, threads=PARALLEL_THREADS)
-            database, locate = QueryDatabase(db, QueryFiles()), str
+            database, locate = self._parallel_database(), str
         else:
             database, self._unused = self.prepare(), None
             locate = database.files.add
