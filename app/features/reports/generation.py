@@ -341,7 +341,7 @@ class ReportGenerator:
         try:
             return self._find_job(ref, namespace)[1]
         except Refusal:
-            scope = self._parameters.namespace or self._parameters.job.rpartition("/")[0]
+            scope = self._parameters.namespace or (self._parameters.job or "").rpartition("/")[0]
             if not scope or qualified_ref(ref, namespace).startswith(f"{scope}/"):
                 raise
             return ref  # matches no run

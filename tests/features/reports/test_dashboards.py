@@ -123,12 +123,13 @@ def test_an_error_affects_only_its_tile(api):
     "part", [{}, {"query": "runs-by-job", "view": {}}, {"view": {}, "show": "figures"}]
 )
 def test_an_invalid_part_is_refused(api, part):
-    with pytest.raises(ApiError, match="view"):
+    with pytest.raises(ApiError, match=r"queries\.0"):
         generate(api, "invalid", [part])
 
 
 @pytest.mark.parametrize(
-    ("part", "level"), [({"query": "q"}, 3), ({"query": "q", "width": 6}, 6), ({"view": {}}, 6)]
+    ("part", "level"),
+    [({"query": "q"}, 3), ({"query": "q", "width": 6}, 6), ({"query": "", "view": {}}, 6)],
 )
 def test_only_tiles_need_upgraded_nodes(part, level):
     body = KINDS["report"].read({"name": "a", "queries": [part]}).body
@@ -179,7 +180,7 @@ def test_tiles_are_arranged_without_overwriting_another_edit(api, module_pages):
     app.text_input(f"tile_{ref}_1_1_title").set_value("Slowest")
     app.number_input(f"tile_{ref}_1_1_position").set_value(1)
     app.button_group(f"tile_{ref}_1_1_width").set_value(4)
-    second |= {"title": "Slowest", "width": 4, "height": 260}
+    second |= {"query": "", "title": "Slowest", "width": 4, "height": 260}
     assert press_last("Save tile") == [second, first]
     definitions.patch(ref, {"queries": [second, first, first]})
     assert press_last("Remove tile") == [second, first, first]
