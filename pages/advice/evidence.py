@@ -63,7 +63,7 @@ def _attempts_chart(change: types.RecommendedRetries) -> Chart:
     )
 
 
-def peak_chart(plan: types.BalancePlan) -> Chart:
+def busiest_hour(plan: types.BalancePlan) -> Chart:
     """Chart the starts in the hour from just before the busiest minute, now and after the moves."""
     before, after = plan["before"]["per_minute"], plan["after"]["per_minute"]
     first = max(0, before.index(max(before)) - 5)

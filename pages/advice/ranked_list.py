@@ -94,7 +94,7 @@ def _crowded_minute(console: Console, namespace: str | None) -> bool:
                 _crowded_minute_summary(plan, with_disabled)
                 move_button(console, plan["moves"], with_disabled)
             with chart:
-                draw_chart(evidence.peak_chart(plan), key="peak", height=evidence.HEIGHT_PX)
+                draw_chart(evidence.busiest_hour(plan), key="peak", height=evidence.HEIGHT_PX)
     undoable_batches(console, plan)
     return bool(plan["moves"] or plan["batches"])
 
