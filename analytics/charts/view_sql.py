@@ -52,6 +52,12 @@ def measure_of(name: str, column: str = "metric") -> Measure:
             return Measure(name, column, "bytes" if unit == "bytes" else "exact")
 
 
+def title_of(view: RunView) -> str:
+    """Return the default title of a view's tile."""
+    subject = ", ".join(view.jobs) or view.tag or view.namespace or "all jobs"
+    return f"{measure_of(view.measure).title} of {subject}"
+
+
 def grouping_of(view: RunView) -> str:
     """Return the grouping of a view. Bars and heatmaps always have one."""
     return view.by or DEFAULT_GROUPINGS.get(view.kind, "")

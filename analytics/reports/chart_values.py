@@ -1,8 +1,11 @@
-"""Lists the values that a chart draws, for workbooks, CSV and Parquet."""
+"""Lists the values that a chart draws, for workbooks, CSV, Parquet and messages."""
 
 from __future__ import annotations
 
-from analytics.reports.document import Chart, Column, Table, table
+from msgspec.structs import replace
+
+from analytics.charts.units import format_cell
+from analytics.reports.document import Chart, Column, Report, Section, Table, table
 
 
 def band_edges(chart: Chart) -> list[tuple[str, tuple[float | None, ...]]]:
@@ -42,3 +45,23 @@ def chart_table(name: str, title: str, chart: Chart) -> Table:
     return table(
         name, title, columns, [(float(row[0]), *row[1:]) if is_number else row for row in rows]
     )
+
+
+def with_highlights(report: Report) -> Report:
+    """Lead a dashboard with each chart's highest value, for a message that cannot show charts."""
+    rows = []
+    for section in report.sections:
+        for chart in section.charts if section.tile else ():
+            points = [
+                (value, f"{label}, {name}")
+                for name, values in chart.series.items()
+                for label, value in zip(chart.short_labels(), values, strict=False)
+                if value is not None and name not in chart.faint
+            ]
+            highest, at = max(points, default=(None, ""))
+            rows.append((section.title, chart.title, format_cell(highest, chart.unit), at))
+    columns = tuple(
+        Column(name.lower(), name, "text") for name in ("Tile", "Chart", "Highest", "At")
+    )
+    first = Section(title="Charts", tables=(table("charts", "Charts", columns, rows),))
+    return replace(report, sections=(first, *report.sections))

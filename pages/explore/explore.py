@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import orjson
 import streamlit as st
 
-from analytics.charts.view_sql import measure_of
+from analytics.charts.view_sql import title_of
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
@@ -99,8 +99,7 @@ def _toolbar(console: Console, spec: ChartSpec, drawn: types.RunChart) -> bool:
         else:
             st.caption("Click or drag to see what is different about some runs.", width="content")
         st.space("stretch")
-        subject = ", ".join(spec.view.jobs) or spec.view.tag or spec.view.namespace or "all jobs"
-        pin_button(console, f"{measure_of(spec.view.measure).title} of {subject}", view=spec.view)
+        pin_button(console, title_of(spec.view), view=spec.view)
         with st.popover("Copy as pandas", type="tertiary"):
             sql = drawn["sql"].replace("\\", "\\\\").replace('"', '\\"')
             st.code(PANDAS.format(sql=f'"""\n{sql}\n"""', url=console.client.url), "python")

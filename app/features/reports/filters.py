@@ -12,18 +12,27 @@ from engine.core.clock import rfc3339
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
 from engine.history.storage.views import COMPUTED, EXPORTED, NAMED_RUNS, PUBLISHED, RUNS, STEP_RUNS
-from engine.model.parameter import as_subquery, quote_literal, tag_condition
+from engine.model.parameter import as_subquery, names_in, quote_literal, tag_condition
 
-_TIMES: Final = (
-    "fire_time",
-    "completed_at",
-    "scheduled_time",
-    "happened_at",
-    "logged_at",
-    "last_at",
-    "day",
+_ENDED: Final = "completed_at >= {since} AND completed_at < {until}"
+_PERIOD_TESTS: Final = {
+    **dict.fromkeys(
+        ("executions", "runs", "named_runs", "step_runs", "work", "workflow_steps"), _ENDED
+    ),
+    **dict.fromkeys(
+        ("attempts", "attempt_reports", "steps", "run_metrics", "run_contexts"),
+        f"execution_id IN (SELECT id FROM executions WHERE {_ENDED})",  # noqa: S608  # a constant
+    ),
+    **dict.fromkeys(("anomalies", "findings"), "last_at >= {since} AND first_at < {until}"),
+    "incidents": "happened_at >= {since} AND happened_at < {until}",
+    "costs": "timezone({zone}, (day + 1)::TIMESTAMP) > {since} "
+    "AND timezone({zone}, day::TIMESTAMP) < {until}",
+}
+"""The rows of a period. Those about a run go with that run, so that joins lose nothing."""
+_OWN_PERIOD: Final = re.compile(
+    r"'\d{4}-\d\d-\d\d|\b(now\s*\(|today\s*\(|current_date|current_timestamp|main\.)", re.IGNORECASE
 )
-"""The first of these columns that a table has decides to which period a row belongs."""
+"""Matches a date, the current time, and a table's full name, which cannot be replaced."""
 
 
 def row_filters(parameters: ReportParameters) -> dict[str, str]:
@@ -48,21 +57,18 @@ def filtered_sql(sql: str, parameters: ReportParameters, *, has_steps: bool) -> 
     return _with_tables(sql, tables)
 
 
-def sql_in_period(sql: str, parameters: ReportParameters) -> str:
-    """Return a query that reads only the rows of the report's period, in tables that have times."""
-    words, tables = set(re.findall(r"\w+", sql.lower())), []
-    for name, table in PUBLISHED.items():
-        if name in words and (column := next((c for c in _TIMES if c in table.names), None)):
-            time = (
-                f"timezone({quote_literal(parameters.zone)}, day::TIMESTAMP)"
-                if column == "day"
-                else column
-            )
-            since, until = rfc3339(parameters.since_us), rfc3339(parameters.until_us)
-            tables.append(
-                f"{name} AS (FROM {name} WHERE {time} >= '{since}' AND {time} < '{until}')"
-            )
-    return _with_tables(sql, tables)
+def sql_in_period(sql: str, parameters: ReportParameters) -> str | None:
+    """Return a query that reads only the rows of the report's period, or None if it cannot."""
+    words, names = set(re.findall(r"\w+", sql.lower())), set(names_in(sql))
+    if "until" in names:
+        return sql
+    if _OWN_PERIOD.search(sql) or words.isdisjoint(_PERIOD_TESTS):
+        return None
+    since = "-infinity" if names & {"since", "previous"} else rfc3339(parameters.since_us)
+    values = {"since": since, "until": rfc3339(parameters.until_us), "zone": parameters.zone}
+    literals = {name: quote_literal(value) for name, value in values.items()}
+    tests = {name: test.format(**literals) for name, test in _PERIOD_TESTS.items() if name in words}
+    return _with_tables(sql, [f"{name} AS (FROM {name} WHERE {tests[name]})" for name in tests])
 
 
 def _with_tables(sql: str, tables: list[str]) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
@@ -16,7 +17,7 @@ from msgspec import structs
 from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
 from analytics.charts.view_chart import ViewChart, view_chart
-from analytics.charts.view_sql import measure_of
+from analytics.charts.view_sql import title_of
 from analytics.reports.chart_values import chart_table
 from analytics.reports.document import (
     FULL_WIDTH,
@@ -214,7 +215,9 @@ class ReportGenerator:
 
     def _assemble(self, name: str, definition: Definition) -> Report:
         sections: list[Section] = []
-        names = distinct_names([part.table or part.query or "view" for part, _ in definition.parts])
+        names = distinct_names(
+            [part.table or part.query or _table_name(part) for part, _ in definition.parts]
+        )
         for index, (part, source) in enumerate(definition.parts):
             if section := self._run_part(index, part, source, names[index]):
                 section = structs.replace(section, leading=part.leading)
@@ -297,11 +300,8 @@ class ReportGenerator:
 
     def _in_period(self, query: Query) -> tuple[Query, tuple[str, ...]]:
         """Limit a tile's query to the report's period, or else return a note that it ignores it."""
-        if self._period_values(query).keys() & {"since", "until", "previous"}:
-            return query, ()
-        sql = sql_in_period(query.spec.sql, self._parameters)
-        if query.is_built_in or sql == query.spec.sql:  # a built-in one has a period of its own
-            return query, ("This query does not depend on the report's period.",)
+        if (sql := sql_in_period(query.spec.sql, self._parameters)) is None:
+            return query, ("This query ignores the period. To follow it, use $since and $until.",)
         return Query(structs.replace(query.resource, body=query.resource.body | {"sql": sql})), ()
 
     def _charts(self, part: ReportPart, query: Query, rows: QueryResult) -> tuple[Chart, ...]:
@@ -322,7 +322,7 @@ class ReportGenerator:
             return tuple(structs.replace(chart, note=note) for chart in draw(limit=part.limit))
 
     def _view_section(self, part: ReportPart, view: RunView, tile: Tile) -> Section:
-        title = part.title or measure_of(view.measure).title
+        title = part.title or title_of(view)
         self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
         drawn = self._draw(view)
         self.queries[-1]["sql"] = drawn.sql
@@ -374,6 +374,10 @@ class ReportGenerator:
                     [Problem("upto", reason, "try again later, or use another node")]
                 )
             time.sleep(POLL_INTERVAL_S)
+
+
+def _table_name(part: ReportPart) -> str:
+    return "-".join(re.findall(r"[a-z0-9]+", part.title.lower())) or "view"
 
 
 def _draws_all_rows(part: ReportPart, query: Query) -> bool:

@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from analytics.reports.chart_values import with_highlights
 from analytics.reports.document import Report
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.wording import file_name, plain_text
@@ -204,7 +205,7 @@ def _message(
         reports_tab="Scheduled",
         report_written=run.id,
     )
-    excerpt = report.excerpt(ROWS_IN_MESSAGE)
+    excerpt = with_highlights(report).excerpt(ROWS_IN_MESSAGE)
     document = {
         "event": "report",
         "message_id": run.id,

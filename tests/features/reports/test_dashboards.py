@@ -9,7 +9,7 @@ import pypdf
 import pytest
 from typer.testing import CliRunner
 
-from analytics.reports.chart_values import chart_table
+from analytics.reports.chart_values import chart_table, with_highlights
 from analytics.reports.document import Report
 from analytics.reports.formats import render
 from analytics.reports.renderers.tables import parquet
@@ -171,7 +171,7 @@ def test_tiles_are_arranged_without_overwriting_another_edit(api, module_pages):
     definitions, ref = api.report_definitions, "default/edited"
     first, second = {"query": "runs-by-job"}, {"view": {"kind": "bars"}}
     definitions.create({"name": "edited", "queries": [first, second]})
-    app = module_pages.open("reports.reports", dashboard=ref)
+    app = module_pages.open("reports.reports", report=ref)
 
     def press_last(label):
         [button for button in app.button if button.label == label][-1].click().run()
@@ -210,11 +210,33 @@ def test_only_days_without_a_time_start_in_the_zone_of_the_report(api):
     assert all(end.endswith("-01T00:00:00Z") for end in ends("--period", "previous-month"))
 
 
-def test_the_period_drives_a_pinned_query_or_the_tile_says_that_it_does_not(api):
-    queries = {"runs": "count(*) FROM runs;", "stored": "count(*) FROM executions", "fixed": "7"}
-    for name, sql in queries.items():
-        api.queries.create({"name": name, "sql": f"SELECT {sql}"})
-    parts = [*({"query": name, "width": 4} for name in queries), "runs"]
-    sections = generate(api, "periods", parts)["sections"]
-    assert [one["tables"][0]["rows"][0][0] for one in sections] == [40, 40, 7, 80]
-    assert [bool(one["prose"]) for one in sections] == [False, False, True, False]
+@pytest.mark.parametrize(
+    ("name", "rows", "count", "has_note"),
+    [
+        ("runs", "runs;", 4, False),
+        ("joined", "runs JOIN executions USING (id) JOIN work ON execution_id = id", 4, False),
+        ("open-end", "runs WHERE completed_at >= $since", 4, False),
+        ("before", "runs WHERE completed_at >= $previous", 8, False),
+        ("costs", "costs", 2, False),
+        ("details", "attempts, attempt_reports, steps, run_metrics, run_contexts", 0, False),
+        ("events", "anomalies, findings, incidents, workflow_steps, step_runs", 0, False),
+        ("dated", "runs WHERE completed_at > '2001-01-01'", 80, True),
+        ("qualified", "main.runs", 80, True),
+        ("timeless", "range(7)", 7, True),
+    ],
+)
+def test_the_period_drives_a_tile_or_it_has_a_note(api, name, rows, count, has_note):
+    api.queries.create({"name": f"count-{name}", "sql": f"SELECT count(*) FROM {rows}"})
+    api.report_definitions.create(
+        {"name": name, "queries": [{"query": f"count-{name}", "width": 4}]}
+    )
+    period = {"from": rfc3339(END_US - 47 * HOUR_US), "to": rfc3339(END_US - 35 * HOUR_US)}
+    (tile,) = api.request("GET", f"/api/v1/reports/default/{name}", period)["sections"]
+    assert (bool(tile["prose"]), tile["tables"][0]["rows"]) == (has_note, [[count]])
+
+
+def test_a_message_has_the_highest_value_of_each_chart(api):
+    parts = [{"view": {"kind": "bars", "measure": "runs", "by": "namespace"}}]
+    report = msgspec.convert(generate(api, "message", parts), Report)
+    (table,) = with_highlights(report).excerpt(10).tables()
+    assert table.rows == (("Runs of all jobs", "Runs by namespace", "40", "shop, runs"),)
