@@ -53,8 +53,8 @@ CREATE, SCHEDULED = "Create", "Scheduled"
 FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
 """The URL parameter and value with which earlier releases opened the Scheduled tab."""
 CHOSEN = "report_written"
-DASHBOARD = "dashboard"
-"""The URL parameter that selects a report by its name."""
+REPORT = "report"
+"""The URL parameter that selects a report by its name or, in earlier releases, its title."""
 BUTTONS_MAX = 6
 """More reports than this are offered in a list."""
 GO_LIVE = "report_go_live"
@@ -96,29 +96,30 @@ def _report_form(form: ResourceForm) -> None:
             form.reject(("", "Choose at least one saved query."))
         tiles = [query_tile(offered[name]) for name in queries]
         saved = form.save({**form.values(), "queries": tiles})
-        st.query_params[DASHBOARD] = f"{saved['namespace']}/{saved['name']}"
+        st.query_params[REPORT] = f"{saved['namespace']}/{saved['name']}"
         form.close()
 
 
 def _on_demand_report(console: Console) -> None:
     kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
     names = sorted(kinds, key=lambda name: (name != "weekly", "/" in name))
-    options: dict[str, Any] = {
-        "format_func": lambda name: (
-            kinds[name]["title"] + f" ({name.partition('/')[0]})" * ("/" in name)
-        ),
-        "label_visibility": "collapsed",
-        "key": "report",
-        "bind": "query-params",
+    titles = {
+        name: kinds[name]["title"] + f" ({name.partition('/')[0]})" * ("/" in name)
+        for name in names
     }
-    options["on_change"] = partial(st.query_params.pop, DASHBOARD, None)
-    if (linked := st.query_params.get(DASHBOARD)) in kinds:
-        st.session_state["report"] = linked
+    linked = st.query_params.get(REPORT)
+    st.session_state[REPORT] = next((n for n in names if linked in (n, titles[n])), "weekly")
+    options: dict[str, Any] = {
+        "format_func": titles.get,
+        "label_visibility": "collapsed",
+        "key": REPORT,
+        "on_change": lambda: st.query_params.update({REPORT: st.session_state[REPORT]}),
+    }
     top = st.container(horizontal=True, vertical_alignment="center")
     if len(names) > BUTTONS_MAX:
         kind = top.selectbox("Report", names, width=420, **options)
     else:
-        kind = top.segmented_control("Report", names, default="weekly", required=True, **options)
+        kind = top.segmented_control("Report", names, required=True, **options)
     if explanation := kinds[kind]["explanation"]:
         st.caption(plain(explanation))
     params, period = _parameters(console, kind)

@@ -50,7 +50,7 @@ def pin_button(
             saved := console.attempt(lambda: _pin(console, ref, name, part, query))
         ):
             st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.")
-            console.link("Open dashboard", "reports", dashboard=ref_of(saved))
+            console.link("Open dashboard", "reports", report=ref_of(saved))
 
 
 def query_tile(query: Mapping[str, Any]) -> dict[str, Any]:
