@@ -22,7 +22,7 @@ from engine.model.parameter import quote_literal
 from engine.model.run_view import GROUPINGS, Measure
 
 SERIES_MAX: Final = 8
-CATEGORIES_MAX: Final = 40
+CATEGORIES_MAX: Final = 24
 """Further groups are combined as `OTHERS`."""
 INTERVALS_MAX: Final = 200
 DOT_COLUMNS, DOT_ROWS = 160, 40
@@ -78,7 +78,7 @@ class Aggregator:
         )
         summary: Sequence[Any] = top[0] if top else ("", 0, 0, 0, 0, 0)
         _, self.count, self._low, self._high, total, self._geometric_mean = summary
-        self.groups: list[str] = _in_natural_order([name for name, *_ in top], by)
+        self.groups: list[str] = in_natural_order([name for name, *_ in top], by)
         self._series, self._note = "series", ""
         if total > groups_max:
             shown = ", ".join(map(quote_literal, self.groups))  # a join is faster than a long IN
@@ -123,7 +123,7 @@ class Aggregator:
 
     def bars(self) -> Chart:
         """Draw one bar for each group."""
-        rows = [(group, "", *rest) for _, group, *rest in self._values("NULL AS x")]
+        rows = [(group, "", *rest) for group, *rest in self._values("")]
         return self._chart("grouped_bars", self.groups, rows, groups=[""])
 
     def distribution(self) -> Chart:
@@ -187,11 +187,12 @@ class Aggregator:
         return f"Overall: {now}, compared with {before} in the previous period."
 
     def _values(self, x: str, statistic: str = "", more: str = "") -> Rows:
-        """Return the rows `(x, series, is_previous, value, *more)`."""
+        """Return the rows `(x, series, is_previous, value, *more)`. An empty `x` is left out."""
+        keys, positions = (f"{x}, ", "1, 2, 3") if x else ("", "1, 2")
         self.sql = (
-            f"{self._with}SELECT {x}, {self._series}, is_previous,\n"
+            f"{self._with}SELECT {keys}{self._series}, is_previous,\n"
             f"  {statistic or self._statistic} AS value{more}\n"
-            "FROM points\nGROUP BY 1, 2, 3\nORDER BY 1, 2, 3"
+            f"FROM points\nGROUP BY {positions}\nORDER BY {positions}"
         )
         return self._run(self.sql)
 
@@ -268,7 +269,8 @@ class Aggregator:
         )
 
 
-def _in_natural_order(groups: Iterable[str], by: str) -> list[str]:
+def in_natural_order(groups: Iterable[str], by: str) -> list[str]:
+    """Sort weekdays, hours and versions. Other groups keep their order."""
     if by == "weekday":
         return sorted(groups, key=DAYS.index)
     return (

@@ -30,6 +30,7 @@ EXPECTED_MARGIN: Final = 0.03
 """The share of the time axis by which an expected range extends beyond its anomaly."""
 CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
+FEW_NAMES, NAMES_MAX = 8, 25
 _SYMBOLS: Final = {
     "anomaly": "diamond",
     "incident": "triangle-down",
@@ -79,6 +80,9 @@ def plot(chart: Chart, height: int = 260) -> Figure:
         "shapes": [*_annotation_shapes(chart, y_size)],
     }
     frame["xaxis"] |= _x_axis(chart)
+    if "labelalias" in frame["xaxis"] and FEW_NAMES < len(chart.labels) <= NAMES_MAX:
+        frame["xaxis"] |= {"dtick": 1, "tickfont": {"size": 11}}
+        frame["height"] += 3 * max(len(_tick(label)) for label in chart.labels)  # they are slanted
     frame["yaxis"] |= _value_axis(_largest(chart)[1], chart.unit)
     if chart.bands and chart.dots and (largest := _largest(chart)[1]):
         # After a volatile period, a detector's band is so wide that it would flatten the runs.

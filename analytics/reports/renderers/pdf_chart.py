@@ -55,14 +55,16 @@ class _Plot:
         y_ticks, self._y_ends = _y_axis(chart, self._spans)
         widest = max(map(_text_width, x_ticks.values()), default=0)
         has_names = chart.axis == "category" and chart.shape != "heatmap" and not chart.edges
-        is_slanted = has_names and (widest + 6) * len(x_ticks) > width - 40
+        y_margin = max(map(_text_width, y_ticks.values())) + 8
+        room = width - max(y_margin, widest / 2) - widest / 2
+        is_slanted = has_names and (widest + 6) * len(x_ticks) > room
         degrees, spacing, margin = 0, widest + 6, widest / 2
         if is_slanted:
-            is_crowded = 14 * len(x_ticks) > width - widest
+            is_crowded = 14 * len(x_ticks) > room
             degrees, spacing, margin = (
                 (90, 4.5, 0) if is_crowded else (SLANT_DEGREES, 14, 0.85 * widest)
             )
-        self._left = max(max(map(_text_width, y_ticks.values())) + 8, margin)
+        self._left = max(y_margin, margin)
         self._right = width - (0 if is_slanted else widest / 2)
         self._bottom = 14 + widest * sin(radians(degrees)) + (LINE_HEIGHT if chart.x_title else 0)
         self._top = self._bottom + max(height, (FONT_SIZE + 1) * len(y_ticks))

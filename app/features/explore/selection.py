@@ -9,10 +9,11 @@ from typing import Any, Final
 
 import orjson
 
-from analytics.charts.aggregation import RunSql
+from analytics.charts.aggregation import RunSql, in_natural_order
 from analytics.charts.period import Period
 from analytics.charts.units import format_cell
 from analytics.charts.view_sql import (
+    NO_GROUP,
     grouping_of,
     grouping_sql,
     literals,
@@ -112,7 +113,11 @@ def selected_runs(
     days = recorded_since(period.since_us)
     rows = run(sampled + _PROPERTIES.format(days=days))
     own, rest = ([_properties(row) for row in rows if row[0] is side] for side in (True, False))
-    statements = [one for one in candidates(own, rest) if one.name not in implied]
+    statements = [
+        one
+        for one in candidates(own, rest)
+        if one.name not in implied and (one.name, *one.values) != ("cause", NO_GROUP)
+    ]
     for job, *counts in run(sampled + _NEIGHBORS.format(days=days, slots=_SLOTS)):
         statements.append(Difference(NEIGHBOR + job, "is", ("running at the same time",), *counts))
     result["differences"] = [
@@ -184,7 +189,8 @@ def _properties(row: Sequence[Any]) -> Properties:
 def _describe(difference: Difference) -> str:
     name, (first, *_) = difference.name.removeprefix(NEIGHBOR), difference.values
     if isinstance(first, str):
-        return f"{name} {difference.relation} {' or '.join(map(str, difference.values))}"
+        texts = in_natural_order(map(str, difference.values), name)
+        return f"{name} {difference.relation} {' or '.join(texts)}"
     measure = measure_of(name)
     unit = measure.unit if name in MEASURES else "exact"
     return f"{measure.title} {difference.relation} {format_cell(first, unit)}"

@@ -88,7 +88,7 @@ def test_a_query_that_was_edited_is_not_deleted_or_overwritten(module_pages: Pag
     queries = module_pages.client.queries
     query = queries.create({"name": "mine", "sql": "SELECT 1"})
     deleting = module_pages.open_part("sql.library", "_delete_dialog", "default/mine", 1)
-    saving = module_pages.open_part("sql.library", "save_dialog", "SELECT 3", {}, query, None)
+    saving = module_pages.open_part("sql.library", "save_dialog", {"sql": "SELECT 1"}, query)
     queries.update("default/mine", {"name": "mine", "sql": "SELECT 2"})
     assert press(deleting, "Delete").error
     assert press(saving, "Save").error
