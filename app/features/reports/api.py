@@ -23,7 +23,7 @@ from app.api.deps import (
 from app.api.envelope import errors
 from app.api.job_lookup import find_job
 from app.api.paging import decode_cursor, encode_cursor
-from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.reports.definitions import (
     WEEK_US,
@@ -230,11 +230,12 @@ async def _render_report(
 ) -> Reply[ReportDocument]:
     services = services_of(request)
     readable = services.access.namespaces_with("execution:read")
-    if parameters.namespace and parameters.namespace not in readable:
-        raise Refusal("FORBIDDEN", "you may not read the runs of this report's namespace")
     await wait_for_export(request)
     generator = ReportGenerator(services, parameters, form)
     report = await run_in_threadpool(generator.generate, kind, definition)
+    if parameters.namespace and parameters.namespace not in readable:
+        summary = f"You may not read this namespace's runs, so they are left out. {report.summary}"
+        report = msgspec.structs.replace(report, summary=summary)
     is_scheduled = parameters.upto is not None
     if is_scheduled and not (parameters.namespace or parameters.job or readable.is_everywhere):
         summary = f"{report.summary} This copy covers only the namespaces that you may read."

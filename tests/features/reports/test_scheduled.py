@@ -169,7 +169,7 @@ async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(no
     copy = await node.client.get(f"/api/v1/executions/{run}/report", headers=team)
     assert "only the namespaces that you may read" in copy.json()["data"]["summary"]
     other = await node.client.get("/api/v1/reports/failures?namespace=secret", headers=team)
-    assert other.status_code == 403
+    assert other.json()["data"]["summary"].startswith("You may not read")
 
 
 @pytest.mark.slow
