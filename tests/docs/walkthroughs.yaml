@@ -244,7 +244,10 @@ security/tls:
   skip: {"": needs a node with TLS}
 security/users-and-roles:
   settings: {auth: {type: api_key}}
-  setup: eventually ^n1 ls n1/admin-password
+  setup: |
+    eventually ^n1 ls n1/admin-password
+    until chronosctl login --user admin < n1/admin-password; do sleep 2; done
+    chronosctl logout
   replace: {/var/lib/chronos: n1}
   stdin: {access password: "$(cat n1/admin-password)\n$PASSWORD"}
 
