@@ -120,6 +120,7 @@ class RaftStore:
             clock=clock,
             sent=sent_under(request_id),
             origin=origin_of(actor, command, self.view),
+            replaced_level=self.view.replaced_level,
         )
         raw = encode(entry)
         if len(raw) > limits.LOG_ENTRY.maximum:

@@ -40,6 +40,8 @@ class Entry:
         sent: a digest of the request that the caller sent with its own idempotency key, so that the
             key cannot be reused for a different request. Like `origin`, it is only written and read
             from `RULES_LEVEL` on.
+        replaced_level: the proposer's `State.replaced_level`. A snapshot from a node of an earlier
+            release lacks that field, so the nodes could disagree if each used its own.
     """
 
     at: Instant
@@ -50,6 +52,7 @@ class Entry:
     clock: int = 0
     sent: str = ""
     origin: Origin = NO_ORIGIN
+    replaced_level: int = 0
 
     @property
     def kind(self) -> str:
@@ -67,6 +70,7 @@ class _Envelope(msgspec.Struct, omit_defaults=True):
     clock: int = 0
     sent: str = ""
     origin: Origin = NO_ORIGIN
+    replaced_level: int = 0
 
 
 def _encode_caller(value: object) -> str:
@@ -83,8 +87,8 @@ _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 
 def encode(entry: Entry) -> bytes:
     """Serialize an entry for the Raft log."""
-    is_typed = rules_at(entry.level).records_work
-    command = entry.command if is_typed else with_untyped_skips(entry.command)
+    rules = rules_at(entry.level)
+    command = entry.command if rules.records_work else with_untyped_skips(entry.command)
     body = msgspec.Raw(_encoder.encode(command))
     version = entry.level if entry.level >= RULES_LEVEL else LEGACY_ENTRY_VERSION
     return _encoder.encode(
@@ -98,6 +102,7 @@ def encode(entry: Entry) -> bytes:
             clock=entry.clock,
             sent=entry.sent if version >= RULES_LEVEL else "",
             origin=entry.origin if version >= RULES_LEVEL else NO_ORIGIN,
+            replaced_level=entry.replaced_level if rules.keeps_behavior_of_stored_jobs else 0,
         )
     )
 
@@ -125,4 +130,5 @@ def decode(raw: bytes) -> Entry:
         clock=envelope.clock,
         sent=envelope.sent if envelope.v >= RULES_LEVEL else "",
         origin=envelope.origin if envelope.v >= RULES_LEVEL else NO_ORIGIN,
+        replaced_level=envelope.replaced_level,
     )

@@ -58,8 +58,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     level = entry.level if rules.stores_level_in_state else 0
     if level != state.level:
         if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
-            _mark_stored_jobs(state)
-            mark_stored_rules(state)
+            _mark_stored_jobs(state, entry.replaced_level)
         if rules.records_work and not state.records_work:
             convert_records(state)
         state.level = level
@@ -88,17 +87,18 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     return replace(committed, watched=watched) if watched else committed
 
 
-def _mark_stored_jobs(state: State) -> None:
-    """Record which release ran the existing jobs, before the first entry of a later one."""
+def _mark_stored_jobs(state: State, replaced_level: int) -> None:
+    """Record which release ran the jobs and alert rules, before the first entry of a later one."""
     # A peer that never started lowers the log's level, but not the levels of the other nodes.
-    levels = (state.replaced_level, *(node.level for node in state.nodes.values()))
+    levels = (replaced_level, *(node.level for node in state.nodes.values()))
     earlier = [old for old in levels if old and not rules_at(old).keeps_behavior_of_stored_jobs]
     rules = rules_at(max(state.level, min(earlier, default=0)))
     release = EarlierRelease.V0_1_3 if rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
-    if not (rules.stores_level_in_state or state.audit_checks):
+    if not (rules.stores_level_in_state or state.audit_checks):  # 0.1.2 introduced both
         release = EarlierRelease.V0_1_0
     for key, job in state.jobs.items():
         state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)
+    mark_stored_rules(state, rules)
     state.has_marked_jobs, state.replaced_level = True, 0
 
 

@@ -135,7 +135,7 @@ class State:
             do not count, even if they exist again, until an edit adds them anew.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
-        replaced_level: the level that a node had before the latest upgrade of any node.
+        replaced_level: the former level of the node that was upgraded last. Only proposers read it.
         has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.

@@ -60,7 +60,8 @@ def register(state: State, command: RegisterNode, context: Context) -> Decision:
 @evolves(NodeRegistered)
 def registered(state: State, event: NodeRegistered) -> None:
     """Store a node's addresses and version."""
-    if (before := state.nodes.get(event.node)) and before.level < event.level:
+    before = state.nodes.get(event.node)
+    if before and before.level < event.level and not state.has_marked_jobs:
         state.replaced_level = before.level
     state.nodes[event.node] = event
 

@@ -27,6 +27,7 @@ from engine.model.resource import (
     key_of,
 )
 from engine.state import caps
+from engine.state.levels import Rules
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
     ApplyResources,
@@ -189,9 +190,9 @@ def deleted(state: State, event: ResourceDeleted) -> None:
         state.trials.pop(event.resource.key.partition("/")[2], None)
 
 
-def mark_stored_rules(state: State) -> None:
+def mark_stored_rules(state: State, earlier: Rules) -> None:
     """Mark the alert rules whose scope 0.1.3 would have narrowed, if the cluster skips it."""
-    if not state.rules.is_0_1_3_or_later:
+    if not earlier.is_0_1_3_or_later:
         for key, rule in state.resources.items():
             if rule.kind == "rule" and not (rule.body.get("jobs") or rule.body.get("tags")):
                 state.resources[key] = structs.replace(rule, own=rule.own | {FROM_0_1_2: True})

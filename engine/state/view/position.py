@@ -60,6 +60,11 @@ class BaseView:
         return self._state.clock
 
     @property
+    def replaced_level(self) -> int:
+        """The former level of the node that was upgraded last, or 0 once the upgrade is over."""
+        return self._state.replaced_level
+
+    @property
     def set_back(self) -> TimeSetBack | None:
         """The latest event that set the log's time back, if any."""
         return self._state.set_back

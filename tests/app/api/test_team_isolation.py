@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import threading
 from contextlib import contextmanager
-from dataclasses import replace
 from functools import partial
 
 import anyio
@@ -22,6 +21,7 @@ from engine.core.supervisor import spawn
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
 from engine.model.ownership import Ownership
+from engine.state.levels import rules_at
 from engine.state.rules.resources import mark_stored_rules
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
@@ -139,7 +139,7 @@ async def test_a_rule_of_0_1_2_keeps_paging_for_all_teams_if_it_has_an_owner(tea
     await teams.ok("root", "rules", rule)
     state = teams.view._state
     for level, covered in ((5, "b"), (4, "ab")):
-        mark_stored_rules(replace(state, level=level))
+        mark_stored_rules(state, rules_at(level))
         assert teams.covered("b/all") == covered
     assert (await teams.call("b", "rules/b/all", rule | {"after": 2}, "PUT")).status_code == 403
     edited = await teams.call("root", "rules/b/all", rule | {"after": 2}, "PUT")

@@ -7,6 +7,7 @@ import pytest
 from engine.core.errors import Incompatible
 from engine.state.entry import Entry, decode, encode
 from engine.state.features import level_needed_by
+from engine.state.machine import apply
 from engine.state.messages import Origin
 from engine.state.messages.audit import AuditCheck, ReportAuditCheck
 from engine.state.messages.cluster import Barrier, RegisterNode
@@ -119,9 +120,14 @@ def test_jobs_keep_the_release_of_their_nodes_if_a_peer_never_started(level, rel
     node = {"node": "n1", "raft_address": "", "http_address": "", "version": ""}
     for registered in (level, 6):
         machine.do(RegisterNode(**node, level=registered))
-    machine.level = 6
-    machine.do(Barrier())
-    assert [job.upgraded_from for job in machine.state.jobs.values()] == [release]
+    follower = decode_state(encode_state(machine.state, 6))
+    follower.replaced_level = 0  # as after a snapshot from a node of the earlier release
+    known = machine.state.replaced_level
+    entry = Entry(at=0, actor="n1", request_id="", command=Barrier(), replaced_level=known)
+    for state in (machine.state, follower):
+        apply(state, state.applied_index + 1, decode(encode(entry)))
+    assert follower == machine.state
+    assert [job.upgraded_from for job in follower.jobs.values()] == [release]
 
 
 LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
