@@ -70,6 +70,36 @@ class NewDependentWithAnotherInput(Setup):
         assert self.call("GET", "jobs/default/batched")["health"] == "healthy"
 
 
+class NewUpstreamWithAnotherInput(Setup):
+    """So does a job on which another depends."""
+
+    since = "0.1.3"
+    documents = """
+        {name: unrelated, schedule: "@manually", webhook: {url: TARGET}}
+    """
+
+    def respond(self, request):
+        return 413 if request.path == "/100" else 200, {}, b"{}"
+
+    def use(self):
+        self.create("""
+            name: oversized
+            schedule: "@every 2s"
+            inputs: {size: 100}
+            retry_policy: {max_attempts: 1}
+            concurrency: queue
+            webhook: {url: "TARGET/${{ inputs.size }}"}
+        """)
+        self.create("""
+            {name: consumer, schedule: "@yearly", dependencies: [oversized], webhook: {url: TARGET}}
+        """)
+        self.fire("oversized")
+        self.stop_firing("oversized")
+        assert self.call("GET", "jobs/default/oversized")["health"] == "failing"
+        self.run("oversized", inputs={"size": 10})
+        assert self.call("GET", "jobs/default/oversized")["health"] == "healthy"
+
+
 class DependencyOnSetUpJob(Setup):
     """One success of a job without a schedule lets a stored dependent run from then on."""
 
