@@ -48,7 +48,7 @@ def chart_table(name: str, title: str, chart: Chart) -> Table:
 
 
 def with_highlights(report: Report) -> Report:
-    """Lead a dashboard with each chart's highest value, for a message that cannot show charts."""
+    """Add a last table with each chart's highest value, for a message that has no other rows."""
     rows = []
     for section in report.sections:
         for chart in section.charts if section.tile else ():
@@ -63,5 +63,5 @@ def with_highlights(report: Report) -> Report:
     columns = tuple(
         Column(name.lower(), name, "text") for name in ("Tile", "Chart", "Highest", "At")
     )
-    first = Section(title="Charts", tables=(table("charts", "Charts", columns, rows),))
-    return replace(report, sections=(first, *report.sections))
+    last = Section(title="Charts", tables=(table("charts", "Charts", columns, rows),))
+    return replace(report, sections=(*report.sections, last))

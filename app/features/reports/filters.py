@@ -12,6 +12,7 @@ from engine.core.clock import rfc3339
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
 from engine.history.storage.views import COMPUTED, EXPORTED, NAMED_RUNS, PUBLISHED, RUNS, STEP_RUNS
+from engine.model.kinds.query import QuerySpec
 from engine.model.parameter import as_subquery, names_in, quote_literal, tag_condition
 
 _ENDED: Final = "completed_at >= {since} AND completed_at < {until}"
@@ -29,6 +30,7 @@ _PERIOD_TESTS: Final = {
     "AND timezone({zone}, day::TIMESTAMP) < {until}",
 }
 """The rows of a period. Those about a run go with that run, so that joins lose nothing."""
+_TIME_TYPES: Final = ("date", "timestamp")
 _OWN_PERIOD: Final = re.compile(
     r"'\d{4}-\d\d-\d\d|\b(now\s*\(|today\s*\(|current_date|current_timestamp|main\.)", re.IGNORECASE
 )
@@ -57,14 +59,21 @@ def filtered_sql(sql: str, parameters: ReportParameters, *, has_steps: bool) -> 
     return _with_tables(sql, tables)
 
 
-def sql_in_period(sql: str, parameters: ReportParameters) -> str | None:
+def sql_in_period(query: QuerySpec, parameters: ReportParameters) -> str | None:
     """Return a query that reads only the rows of the report's period, or None if it cannot."""
+    sql = query.sql
     words, names = set(re.findall(r"\w+", sql.lower())), set(names_in(sql))
-    if "until" in names:
+    has_start = not names.isdisjoint(("since", "previous"))
+    if has_start and "until" in names:
         return sql
-    if _OWN_PERIOD.search(sql) or words.isdisjoint(_PERIOD_TESTS):
+    # Any other parameter may be a date, unless it is declared as something else.
+    timeless = {given.name.lower() for given in query.parameters if given.type not in _TIME_TYPES}
+    has_own_period = names - timeless - {"since", "previous", "zone", "slo"} or _OWN_PERIOD.search(
+        sql
+    )
+    if has_own_period or words.isdisjoint(_PERIOD_TESTS):
         return None
-    since = "-infinity" if names & {"since", "previous"} else rfc3339(parameters.since_us)
+    since = "-infinity" if has_start else rfc3339(parameters.since_us)
     values = {"since": since, "until": rfc3339(parameters.until_us), "zone": parameters.zone}
     literals = {name: quote_literal(value) for name, value in values.items()}
     tests = {name: test.format(**literals) for name, test in _PERIOD_TESTS.items() if name in words}

@@ -97,6 +97,7 @@ class ReportGenerator:
         self._job_filter, self._has_steps = "", False
         self.has_rows, self.warning = False, ""
         self._figures: list[Figure] = []
+        self._notes: list[str] = []  # of the view that is being drawn
         self._sentences: list[tuple[ReportPart, str]] = []
         self.queries: list[dict[str, Any]] = []
 
@@ -300,8 +301,8 @@ class ReportGenerator:
 
     def _in_period(self, query: Query) -> tuple[Query, tuple[str, ...]]:
         """Limit a tile's query to the report's period, or else return a note that it ignores it."""
-        if (sql := sql_in_period(query.spec.sql, self._parameters)) is None:
-            return query, ("This query ignores the period. To follow it, use $since and $until.",)
+        if (sql := sql_in_period(query.spec, self._parameters)) is None:
+            return query, ("This query is not limited to the period. Use $since and $until.",)
         return Query(structs.replace(query.resource, body=query.resource.body | {"sql": sql})), ()
 
     def _charts(self, part: ReportPart, query: Query, rows: QueryResult) -> tuple[Chart, ...]:
@@ -324,12 +325,13 @@ class ReportGenerator:
     def _view_section(self, part: ReportPart, view: RunView, tile: Tile) -> Section:
         title = part.title or title_of(view)
         self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
+        self._notes = [part.text] if part.text else []
         drawn = self._draw(view)
         self.queries[-1]["sql"] = drawn.sql
         self.has_rows |= bool(drawn.runs)
         return Section(
             title=title,
-            prose=(part.text,) if part.text else (),
+            prose=tuple(self._notes),
             charts=(drawn.chart,),
             tile=structs.replace(
                 tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs
@@ -344,6 +346,7 @@ class ReportGenerator:
             scope = self._parameters.namespace or (self._parameters.job or "").rpartition("/")[0]
             if not scope or qualified_ref(ref, namespace).startswith(f"{scope}/"):
                 raise
+            self._notes.append(f"The report is limited to {scope}, which has no job {ref}.")
             return ref  # matches no run
 
     def _find_job(self, ref: str, namespace: str | None) -> tuple[str, str]:

@@ -221,6 +221,7 @@ def test_only_days_without_a_time_start_in_the_zone_of_the_report(api):
         ("details", "attempts, attempt_reports, steps, run_metrics, run_contexts", 0, False),
         ("events", "anomalies, findings, incidents, workflow_steps, step_runs", 0, False),
         ("dated", "runs WHERE completed_at > '2001-01-01'", 80, True),
+        ("open-start", "runs WHERE completed_at < $until + INTERVAL 9 DAY", 80, True),
         ("qualified", "main.runs", 80, True),
         ("timeless", "range(7)", 7, True),
     ],
@@ -240,3 +241,24 @@ def test_a_message_has_the_highest_value_of_each_chart(api):
     report = msgspec.convert(generate(api, "message", parts), Report)
     (table,) = with_highlights(report).excerpt(10).tables()
     assert table.rows == (("Runs of all jobs", "Runs by namespace", "40", "shop, runs"),)
+
+
+def test_a_chart_does_not_displace_the_rows_of_a_message(api):
+    parts = [{"view": {"kind": "bars"}}, {"query": "runs-by-job", "show": "table"}]
+    report = msgspec.convert(generate(api, "mixed", parts), Report)
+    assert with_highlights(report).excerpt(10) == report.excerpt(10)
+
+
+def test_a_tile_with_a_date_parameter_keeps_its_own_period(api):
+    sql = "SELECT count(*) FROM runs WHERE completed_at >= $first_day"
+    parameter = {"name": "first_day", "type": "date", "default": "2001-01-01"}
+    api.queries.create({"name": "from-day", "sql": sql, "parameters": [parameter]})
+    (tile,) = generate(api, "own-period", [{"query": "from-day", "width": 4}])["sections"]
+    assert "not limited to the period" in tile["prose"][0]
+    assert tile["tables"][0]["rows"] == [[80]]
+
+
+def test_a_tile_names_an_unknown_job_outside_the_filter(api):
+    api.report_definitions.create({"name": "typo", "queries": [{"view": {"jobs": ["shpo/sync"]}}]})
+    (tile,) = api.request("GET", "/api/v1/reports/default/typo", {"namespace": "shop"})["sections"]
+    assert "no job shpo/sync" in tile["prose"][0]
