@@ -81,29 +81,39 @@ def rank(statements: Iterable[Difference], selected: int, others: int) -> list[D
 
     statements = [*statements]
     statements += [
-        one._replace(
-            relation="is not", selected=selected - one.selected, others=others - one.others
+        statement._replace(
+            relation="is not",
+            selected=selected - statement.selected,
+            others=others - statement.others,
         )
-        for one in statements
-        if one.relation == "is"
+        for statement in statements
+        if statement.relation == "is"
     ]
     # A statement that no selection could make significant needs no correction (Tarone, 1990).
-    lowest = sorted(chance(min(selected, one.selected + one.others), one) for one in statements)
+    lowest = sorted(
+        chance(min(selected, statement.selected + statement.others), statement)
+        for statement in statements
+    )
     tests = next(k for k in range(1, len(lowest) + 2) if bisect_right(lowest, CHANCE_MAX / k) <= k)
     by_name: dict[str, list[Difference]] = defaultdict(list)
-    for one in sorted(statements, key=size, reverse=True):
-        if size(one) > PENALTY and chance(one.selected, one) <= CHANCE_MAX / tests:
-            by_name[one.name].append(one)
+    for statement in sorted(statements, key=size, reverse=True):
+        if (
+            size(statement) > PENALTY
+            and chance(statement.selected, statement) <= CHANCE_MAX / tests
+        ):
+            by_name[statement.name].append(statement)
     best = (max([*found, *_combined(found)], key=score) for found in by_name.values())
-    return sorted((one for one in best if size(one) >= SIZE_MIN), key=score, reverse=True)
+    return sorted(
+        (statement for statement in best if size(statement) >= SIZE_MIN), key=score, reverse=True
+    )
 
 
 def _combined(found: Sequence[Difference]) -> Iterator[Difference]:
-    if same := [one for one in found if one.relation == "is"][:VALUES_MAX]:
+    if same := [statement for statement in found if statement.relation == "is"][:VALUES_MAX]:
         yield same[0]._replace(
-            values=tuple(one.values[0] for one in same),
-            selected=sum(one.selected for one in same),
-            others=sum(one.others for one in same),
+            values=tuple(statement.values[0] for statement in same),
+            selected=sum(statement.selected for statement in same),
+            others=sum(statement.others for statement in same),
         )
 
 

@@ -56,7 +56,7 @@ def failures_by_hour(job_id: str) -> RunView:
 
 
 def _view(anomaly: types.Finding) -> RunView:
-    jobs = sorted({anomaly["job_id"], *(one["job_id"] for one in anomaly.get("members", ()))})
+    jobs = sorted({anomaly["job_id"], *(member["job_id"] for member in anomaly.get("members", ()))})
     # A scheduler gap, like an outage that an earlier release recorded, does not list its jobs.
     is_unlisted = anomaly["unit"] == "jobs" and len(jobs) == 1 and not anomaly.get("group_id")
     by = "job" if is_unlisted or len(jobs) > 1 else ""

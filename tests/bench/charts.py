@@ -1,7 +1,6 @@
 """Times the views of Explore over 90 days, beside their queries in plain DuckDB."""
 
 import tempfile
-import time
 from functools import partial
 from pathlib import Path
 from timeit import repeat
@@ -15,6 +14,7 @@ from engine.core.clock import DAY_US, SystemClock, rfc3339
 from engine.history.sandbox.result_formats import encode
 from engine.history.storage.views import VIEWS
 from engine.model.run_view import RunView
+from tests.bench.load import wait_until_idle
 from tests.bench.synthetic_history import write_history
 from tests.bench.table import Row
 from tests.kit.cluster import cluster, job, wait_for
@@ -42,7 +42,7 @@ def charts(rows):
         node.stop()
         write_history(node.data_dir, jobs, rows, now_us)
         wait_for(node.start().healthy, 300, what="the node is back")
-        time.sleep(15)  # the node rebuilds its derived tables
+        wait_until_idle(node)  # it rebuilds its derived tables
         yield from measure(node, now_us)
 
 

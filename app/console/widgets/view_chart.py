@@ -88,7 +88,7 @@ def join_jobs(jobs: Sequence[str]) -> str:
 
 
 class Gesture(NamedTuple):
-    """What the user has just chosen in a chart: a shorter period, or some of its runs."""
+    """The user's latest selection in a chart: a shorter period, or some of its runs."""
 
     spec: ChartSpec
     selection: Selection | None = None
@@ -108,7 +108,9 @@ def view_chart(
     """
     drawn: types.RunChart = spec.request(console, "chart")
     if anomaly and spec.view.kind == "series":
-        events = [one for one in drawn["chart"].get("annotations", ()) if one["kind"] != "anomaly"]
+        events = [
+            mark for mark in drawn["chart"].get("annotations", ()) if mark["kind"] != "anomaly"
+        ]
         drawn["chart"]["annotations"] = [msgspec.to_builtins(anomaly), *events]
     if gesture := show_chart(console, spec, drawn, key=key, height=height):
         console.go("explore", **gesture.spec.params(console, gesture.selection))

@@ -114,20 +114,21 @@ def selected_runs(
     rows = run(sampled + _PROPERTIES.format(days=days))
     own, rest = ([_properties(row) for row in rows if row[0] is side] for side in (True, False))
     statements = [
-        one
-        for one in candidates(own, rest)
-        if one.name not in implied and (one.name, *one.values) != ("cause", NO_GROUP)
+        difference
+        for difference in candidates(own, rest)
+        if difference.name not in implied
+        and (difference.name, *difference.values) != ("cause", NO_GROUP)
     ]
     for job, *counts in run(sampled + _NEIGHBORS.format(days=days, slots=_SLOTS)):
         statements.append(Difference(NEIGHBOR + job, "is", ("running at the same time",), *counts))
     result["differences"] = [
         {
-            "name": one.name,
-            "text": _describe(one),
-            "selected": one.selected / len(own),
-            "others": one.others / len(rest),
+            "name": difference.name,
+            "text": _describe(difference),
+            "selected": difference.selected / len(own),
+            "others": difference.others / len(rest),
         }
-        for one in rank(statements, len(own), len(rest))[:DIFFERENCES_MAX]
+        for difference in rank(statements, len(own), len(rest))[:DIFFERENCES_MAX]
     ]
     return result
 

@@ -79,14 +79,16 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
         lambda: get(node, "findings?type=failures&state=resolved")["total"] >= 3, what="outages"
     )
     listed = (get(node, f"findings?limit=200&grouped={grouped}") for grouped in ("true", "false"))
-    for anomaly in {one["id"]: one for page in listed for one in page["findings"]}.values():
+    for anomaly in {found["id"]: found for page in listed for found in page["findings"]}.values():
         app = console.open("anomalies.anomalies", finding=anomaly["id"])
         figure = orjson.loads(app.get("plotly_chart")[0].proto.spec)
-        drawn = [one for one in figure["data"] if "customdata" in one and "yaxis" not in one]
+        drawn = [
+            trace for trace in figure["data"] if "customdata" in trace and "yaxis" not in trace
+        ]
         points = [
             (y, x)
-            for one in drawn
-            for x, y in zip(one["x"], one["y"], strict=True)
+            for trace in drawn
+            for x, y in zip(trace["x"], trace["y"], strict=True)
             if y is not None
         ]
         if anomaly["detector"] == "failing_hour":

@@ -16,7 +16,7 @@ def test_one_value_is_preferred_to_several_that_fit_as_well():
     selected = [{"weekday": day, "host": "b"} for day in ("Mon", "Wed")] * 15
     others = [{"weekday": day, "host": "a"} for day in ("Tue", "Thu", "Sun")] * 15
     ranked = rank(candidates(selected, others), len(selected), len(others))
-    assert [one[:3] for one in ranked] == [
+    assert [difference[:3] for difference in ranked] == [
         ("host", "is", ("b",)),
         ("weekday", "is", ("Mon", "Wed")),
     ]

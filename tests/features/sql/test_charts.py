@@ -79,7 +79,10 @@ def test_a_released_report_still_draws_the_rows_of_its_table(module_pages):
     parts = [{"query": "ones", "limit": 1000}, {"query": "ones", "width": 12}]
     client.send("POST", "/api/v1/report_definitions", document={"name": "old", "queries": parts})
     sections = client.send("GET", "/api/v1/reports/default/old").json()["data"]["sections"]
-    assert [[*one["charts"][0]["series"].values()] for one in sections] == [[[1000]], [[3000]]]
+    assert [[*section["charts"][0]["series"].values()] for section in sections] == [
+        [[1000]],
+        [[3000]],
+    ]
 
 
 @pytest.mark.parametrize("all_rows", [False, True])

@@ -135,7 +135,7 @@ def test_other_sql_replaces_the_open_query_only_on_request(module_pages: Pages) 
             if button.label == "Save":
                 button.click()
         assert not at.run().exception
-        return next(one["sql"] for one in queries.list()["queries"] if one["name"] == "first")
+        return next(query["sql"] for query in queries.list()["queries"] if query["name"] == "first")
 
     name = next(box for box in at.text_input if box.label == "Name")
     assert name.value == ""
