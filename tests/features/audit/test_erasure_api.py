@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import threading
 from dataclasses import replace
 
@@ -197,7 +198,8 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
     assert await changes("case") == holds
     assert ("team ops", f"members.{bob_alias}", None, "admin") in await changes("members")
     proof = await client.get("/api/v1/audit/export?format=proof", headers=bearer(ADMIN))
-    assert [word for word in (NAME, "bob", "her-ci", "Full Name") if word in proof.text] == []
+    text = re.sub(r"[A-Za-z0-9+/]{40,}", "", proof.text)  # a hash in Base64 can contain "bob"
+    assert [word for word in (NAME, "bob", "her-ci", "Full Name") if word in text] == []
     assert check(proof.content.splitlines(), Checker()).errors == []
     assert (await send("POST", "audit/erase", {"person": "nobody"}))["matched_records"] == 0
 

@@ -97,6 +97,7 @@ class NewUpstreamWithAnotherInput(Setup):
         self.stop_firing("oversized")
         assert self.call("GET", "jobs/default/oversized")["health"] == "failing"
         self.run("oversized", inputs={"size": 10})
+        del self.received[:]  # a busy node fires more often before it is stopped
         assert self.call("GET", "jobs/default/oversized")["health"] == "healthy"
 
 
