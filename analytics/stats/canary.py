@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 import pyarrow as pa
+import scipy  # its submodules are loaded on first use
 from numpy.typing import NDArray
 
 from analytics.charts.units import milliseconds
@@ -16,7 +17,7 @@ from analytics.stats.evidence import evidence_of_more
 from engine.core.durations import format_duration
 from engine.core.english import counted
 from engine.core.ids import Instant
-from engine.model.jobs.canary import Canary
+from engine.model.jobs.canary import Canary, TrialClaim
 
 WORSE_EVIDENCE: Final = 100.0
 """Evidence at which a canary is declared worse. An equally good version rarely reaches it."""
@@ -27,6 +28,12 @@ TOLERATED_SLOWDOWN_MS: Final = 100.0
 _WARMUP_RUNS: Final = 8
 """Number of initial runs that establish normal durations before any run counts as slow."""
 TRIAL_CHANCE_MAX: Final = 0.05
+UNCLAIMED_CHANCE_MAX: Final = 0.002
+"""The p-value that a gain needs if it is not the one that the trial's claim predicted."""
+CLAIM_RUNS_MIN: Final = 4
+"""The runs at each time to which a claim must apply before it is judged."""
+CLAIM_ROUNDS_MAX: Final = 8
+"""The multiple of its runs after which the trial of a claim gives up."""
 TRIAL_GAIN_MIN: Final = 1.1
 """How many times as long the old time's runs must take for a trial to keep the new time."""
 TRIAL_SETBACK: Final = 2
@@ -156,37 +163,90 @@ def _trial_sides(table: pa.Table) -> list[_TrialSide]:
     ]
 
 
+def _claimed_sides(table: pa.Table) -> list[_TrialSide]:
+    return _trial_sides(
+        table.filter(table["applies"]) if "applies" in table.column_names else table
+    )
+
+
+def _trial_results(table: pa.Table) -> str:
+    old, new = _claimed_sides(table)
+    scope = "with the other job running at the old time, " * (old.runs + new.runs < len(table))
+    return f"{scope}new time: {new}; old time: {old}"
+
+
 def trial_progress(canary: Canary, table: pa.Table) -> str:
     """Describe a trial's results so far."""
-    old, new = _trial_sides(table)
-    return f"new time: {new}; old time: {old}; judged after {canary.rule.good_runs} runs at each"
+    least = canary.rule.good_runs
+    most = least * (CLAIM_ROUNDS_MAX if canary.rule.claim else 2)
+    return f"cannot tell yet ({_trial_results(table)}); judged after {least} to {most} runs at each"
 
 
 def trial_verdict(canary: Canary, table: pa.Table) -> tuple[bool, str] | None:
-    """Return whether a trial keeps the new time, and why, or None if it goes on.
+    """Return whether a trial keeps the new time, and why, or None if it cannot tell yet.
 
-    Stopping by mistake only restores the old time, so that needs little evidence. A gain is tested
-    when both times have their runs, and again at twice as many if it was likely but not certain.
+    Stopping by mistake only restores the old time, so harm needs little evidence. A claim is tested
+    on the runs to which it applies. Without one, any gain over all runs counts.
     """
-    old, new = _trial_sides(table)
-    results = f"new time: {new}; old time: {old}"
+    (old, new), claim = _trial_sides(table), canary.rule.claim
+    overall, results = f"new time: {new}; old time: {old}", _trial_results(table)
     extra_failures = new.failed - new.runs * old.failed / max(1, old.runs)
     is_slower = len(new.took_ms) > 1 and (
         new.median_ms > TRIAL_SETBACK * old.median_ms + TOLERATED_SLOWDOWN_MS
     )
     if extra_failures >= TRIAL_SETBACK or is_slower:
-        return False, f"the new time is worse ({results})"
+        return False, f"the new time is worse ({overall})"
     rounds = min(old.runs, new.runs) // canary.rule.good_runs
     if not rounds:
         return None
     chances = []
     if extra_failures < 0:
         chances.append(chance_of_more(old.failed, old.runs, new.failed, new.runs))
-    if extra_failures < 1 and old.median_ms >= TRIAL_GAIN_MIN * new.median_ms:
-        chances.append(chance_of_larger(old.took_ms, new.took_ms))
-    if min(chances, default=1.0) <= TRIAL_CHANCE_MAX:
+    ratio, _, chance = _speedup(old, new)
+    if (
+        extra_failures < 1
+        and max(ratio * new.median_ms, old.median_ms) >= TRIAL_GAIN_MIN * new.median_ms
+    ):
+        chances += [chance, chance_of_larger(old.took_ms, new.took_ms)]
+    if min(chances, default=1.0) <= (UNCLAIMED_CHANCE_MAX if claim else TRIAL_CHANCE_MAX):
+        return True, overall
+    holds = _claim_holds(claim, *_claimed_sides(table)) if claim else None
+    if holds and (extra_failures < 0 or ratio >= 1):  # the other runs must not pay for it
         return True, results
-    return None if chances and rounds == 1 else (False, f"the new time is no better ({results})")
+    if (holds is False or not claim) and not chances:
+        return False, f"the new time is no better ({results})"
+    is_over = rounds >= (CLAIM_ROUNDS_MAX if claim and holds is not False else 2)
+    return (
+        (False, f"the trial could not tell which time is better ({results})") if is_over else None
+    )
+
+
+def _claim_holds(claim: TrialClaim, old: _TrialSide, new: _TrialSide) -> bool | None:
+    """Return whether runs confirm a claim or rule out its least effect, or None if neither."""
+    if min(old.runs, new.runs) < CLAIM_RUNS_MIN:
+        return None
+    is_possible = False
+    if claim.slower is not None:
+        ratio, high, chance = _speedup(old, new)
+        if chance <= TRIAL_CHANCE_MAX and ratio >= max(TRIAL_GAIN_MIN, math.sqrt(claim.slower)):
+            return True
+        is_possible = high >= max(TRIAL_GAIN_MIN, claim.slower)
+    if claim.failing is not None:
+        if chance_of_more(old.failed, old.runs, new.failed, new.runs) <= TRIAL_CHANCE_MAX:
+            return True
+        is_possible |= wilson(old.failed, old.runs)[1] - new.failed / new.runs >= claim.failing
+    return None if is_possible else False
+
+
+def _speedup(old: _TrialSide, new: _TrialSide) -> tuple[float, float, float]:
+    """Return the ratio of the geometric mean durations, its upper bound and Welch's p-value."""
+    logs = np.log1p(old.took_ms), np.log1p(new.took_ms)
+    if (freedom := min(map(len, logs)) - 1) < 1:
+        return 1.0, math.inf, 1.0
+    gain = logs[0].mean() - logs[1].mean()
+    error = math.sqrt(sum(side.var(ddof=1) / len(side) for side in logs)) + 1e-9
+    high = gain + error * scipy.special.stdtrit(freedom, 0.975)
+    return math.exp(gain), math.exp(high), float(scipy.special.stdtr(freedom, -gain / error))
 
 
 def _are_slow(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDArray[np.bool_]:

@@ -20,7 +20,8 @@ RUNS_MAX: Final = 100_000
 def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Canary) -> pa.Table:
     """Return a canary's runs so far: `is_new`, `went_well`, `started_us` and `took_ms`.
 
-    For a trial, these are the runs at the times in which its two schedules differ.
+    For a trial, these are the runs at the times in which its two schedules differ. If it blames
+    another job, `applies` marks the runs that met that job, or would have at the old time.
     """
     parameters = {
         "job_id": job_id,
@@ -46,4 +47,15 @@ def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Ca
         for schedule in (move.old, move.new)
     )
     runs = runs.drop_columns("is_new").append_column("is_new", [is_new])
+    if (claim := canary.rule.claim) and claim.neighbour:
+        starts = zip(runs["started_us"].to_pylist(), is_new, strict=True)
+        parameters = {
+            "job_id": claim.neighbour,
+            "since": canary.begun_us[0],
+            "starts": [at_us - has_moved * claim.shift_us for at_us, has_moved in starts],
+            "length": claim.length_us,
+        }
+        with history.cursor() as db:
+            found = db.sql(sql("trial_claim_applies"), params=parameters).to_arrow_table()
+        runs = runs.append_column("applies", found["applies"])
     return runs.filter([old != new for old, new in zip(is_old, is_new, strict=True)])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 
 CANARY_FIELDS: Final = frozenset(
@@ -44,6 +44,23 @@ class TimeTrial(Value, frozen=True, kw_only=True):
     def selects(self, fire_us: Instant) -> bool:
         """Return whether a fire time of the old schedule moves to its new time."""
         return fire_us > self.since_us and is_in_share(fire_us // self.period_us, 50)
+
+
+class TrialClaim(Value, frozen=True, kw_only=True):
+    """The claim that a trial tests.
+
+    Attributes:
+        slower: the least ratio of the durations at the old and the new time, if one is claimed.
+        failing: the least difference of their failure rates, if one is claimed.
+        neighbour: if set, the claim applies only when this job is running within `length_us` of a
+            start at the old time, which is `shift_us` before the new one.
+    """
+
+    slower: float | None = None
+    failing: float | None = None
+    neighbour: JobId = ""
+    length_us: int = 0
+    shift_us: int = 0
 
 
 class ScheduleSpan(Value, frozen=True, kw_only=True):
@@ -86,7 +103,8 @@ class CanaryRule(Value, frozen=True, kw_only=True):
     With `rolls_back`, the new version is rolled back if it clearly fails more often, or takes more
     than `may_take` times as long (0 means no limit).
 
-    A `trial` has one step, and is judged after `good_runs` runs at each of its two times.
+    A `trial` has one step, and is judged after `good_runs` runs at each of its two times. It has
+    a `claim` if it tries a recommended time.
     """
 
     steps: tuple[int, ...]
@@ -95,6 +113,7 @@ class CanaryRule(Value, frozen=True, kw_only=True):
     rolls_back: bool = True
     may_take: float = 1.2
     trial: TimeTrial | None = None
+    claim: TrialClaim | None = None
 
 
 class Canary(Value, frozen=True, kw_only=True):

@@ -142,6 +142,8 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         """Return the log format level that the edited job's fields need."""
         if self.handover and self.handover.pinned is not None:
             return 6, "handovers to a calendar"
+        if self.canary and self.canary.claim:
+            return 6, "trials of a claim"
         if self.handover or (self.canary and self.canary.trial):
             return 5, "trials of another time"
         level = _level_of_write(self, is_shared=bool(self.generation))

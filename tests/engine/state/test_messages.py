@@ -10,7 +10,7 @@ from engine.model.calendar_document import parse_calendar
 from engine.model.faults import FAULTS
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind, Incident
-from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.canary import CanaryRule, TrialClaim
 from engine.model.runs.execution import Change, Lease
 from engine.model.saved_query import SavedQuery
 from engine.model.trial import Trial
@@ -96,6 +96,7 @@ def described(machine, ended=None):
         (update(generation=2), 3),
         (update(ping_key="k"), 4),
         (update(canary=CanaryRule(steps=(5,))), 3),
+        (update(canary=CanaryRule(steps=(50,), claim=TrialClaim())), 6),
         (EnableJob(id="a", next_us=1), 0),
         (EnableJob(id="a", next_us=1, generation=1), 2),
         (ErasePerson(name="a"), 3),
