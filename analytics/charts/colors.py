@@ -29,6 +29,9 @@ ANNOTATION_COLOR: Final = {
     "incident": STATUS_COLOR["failed"],
     "edit": GREY,
     "fault": GREY,
+    "current time": GREY,
+    "proposed time": ACCENT,
+    "competing job": "#C77E05",
 }
 PALETTE: Final = (
     *(ACCENT, "#F99101", "#11C989", "#920D6F", "#BDA8DB"),

@@ -124,6 +124,7 @@ def _x_axis(chart: Chart) -> Figure:
     if days := parse_day_labels(chart.labels):
         return axis | day_axis(min(days), max(days))
     if chart.axis == "time":
+        axis |= {"tickformat": chart.x_format} if chart.x_format else {}
         return axis | {"type": "date"} | ({"range": chart.x_range} if chart.x_range else {})
     if chart.axis == "number":
         return axis | {"type": "linear"} | _value_axis(_largest(chart)[0], chart.x_unit)
@@ -211,7 +212,7 @@ def _dots(chart: Chart, index: int) -> Figure:
         "customdata": [[DOTS, index, position] for position in range(len(dots.x))],
         "hovertext": [
             _hover(
-                x[:19].replace("T", " ")
+                datetime.fromisoformat(x).strftime(chart.x_format or "%Y-%m-%d %H:%M:%S")
                 if chart.axis == "time"
                 else format_cell(float(x), chart.x_unit),
                 f"{dots.name}: {format_cell(y, chart.unit)}",
@@ -233,7 +234,11 @@ def _annotation_markers(chart: Chart) -> Iterator[Figure]:
                 "yaxis": "y2",
                 "x": [event.start for event in own.values()],
                 "y": [0] * len(own),
-                "marker": {"color": color, "symbol": _SYMBOLS[kind], "size": 9},
+                "marker": {
+                    "color": color,
+                    "symbol": _SYMBOLS.get(kind, "triangle-down"),
+                    "size": 9,
+                },
                 "cliponaxis": False,
                 "customdata": [[ANNOTATIONS, index, 0] for index in own],
                 "hovertext": [_hover(event.text) for event in own.values()],

@@ -64,7 +64,9 @@ class Dots(msgspec.Struct, frozen=True):
 class Annotation(msgspec.Struct, frozen=True):
     """An event on a time axis. `low` and `high` are the range that an anomaly has left."""
 
-    kind: Literal["anomaly", "incident", "edit", "fault"]
+    kind: Literal[
+        "anomaly", "incident", "edit", "fault", "current time", "proposed time", "competing job"
+    ]
     id: str
     text: str
     start: str
@@ -85,6 +87,7 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         step_s: if set, each time is the start of an interval of this length.
         edges: if the labels name the bins of a histogram, the limits of those bins.
         x_range: the ends of the x axis, written like labels.
+        x_format: the `strftime` format of times whose date means nothing.
         note: a sentence that is shown with the chart.
     """
 
@@ -104,6 +107,7 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     edges: tuple[float, ...] = ()
     x_range: tuple[str, ...] = ()
     x_title: str = ""
+    x_format: str = ""
     x_unit: Unit = "exact"
     note: str = ""
 
