@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import Final
+from dataclasses import dataclass
+from typing import Final, Literal, NamedTuple
 
 import numpy as np
+import scipy  # its submodules are loaded on first use
 from numpy.typing import NDArray
 
 from analytics.models.runs import Runs
@@ -18,10 +19,25 @@ MIN_FAILURE_RATE_INCREASE: Final = 0.05
 MIN_RUNS: Final = 5
 """Minimum number of runs in each group."""
 MIN_FAILURES: Final = 3
-_CHANCE_MAX: Final = 0.001 / 48
+CHANCE_MAX: Final = 0.001 / 48
 """P-value threshold. Two tests for each of 24 hours give at most one false alarm per 1,000 jobs."""
-_CORRELATED_RUNS: Final = 3
-"""Over how many consecutive runs a regression allows errors to be correlated."""
+_MIN_CONTRAST: Final = 2
+"""How many runs' worth of difference between the groups the other factors must leave."""
+
+
+class Effect(NamedTuple):
+    """How much worse some runs are than comparable ones, with a 95% range and a p-value.
+
+    For `duration`, the values are ratios, and an episode is a series of consecutive affected runs.
+    For `failures`, they are differences of rates, and an episode is an outage.
+    """
+
+    measure: Literal["duration", "failures"]
+    value: float
+    low: float
+    high: float
+    episodes: int
+    chance: float
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +63,7 @@ class Comparison:
     @property
     def is_worse(self) -> bool:
         """Whether the group is worse beyond doubt, even as one of 24 hours."""
-        return self.chance <= 2 * _CHANCE_MAX
+        return self.chance <= 2 * CHANCE_MAX
 
     @property
     def looks_worse(self) -> bool:
@@ -81,42 +97,64 @@ def _median(values: NDArray[np.float64]) -> float:
     return float(ordered[len(ordered) // 2] + ordered[(len(ordered) - 1) // 2]) / 2
 
 
-def adjust(
-    comparison: Comparison,
-    runs: Runs,
-    chosen: NDArray[np.bool_],
-    factors: Sequence[NDArray[np.int64]],
-) -> Comparison:
-    """Estimate the difference between some runs and the rest again, allowing for other factors.
+def onsets(mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
+    """Return the first run of each series of consecutive runs in a mask."""
+    return np.diff(mask.astype(int), prepend=0) > 0
 
-    Each factor gives every run a category, such as its weekday. A difference must pass both the
-    comparison's own test and the regression's.
+
+def estimate(
+    runs: Runs, chosen: NDArray[np.bool_], factors: Sequence[NDArray[np.int64]]
+) -> list[Effect] | None:
+    """Return how some runs are worse than the rest, or None if the factors hide the difference.
+
+    Each factor gives every run a category, such as its weekday. An effect must pass both the plain
+    comparison and a regression that allows for the factors.
     """
-    if comparison.slow_chance < 1:
-        good = runs.succeeded
-        log_ms = np.log1p(runs.duration_ms[good])
-        effect, chance = _regress(log_ms, chosen[good], [factor[good] for factor in factors])
-        slower = math.exp(effect)
-        chance = max(chance, comparison.slow_chance) if slower >= MIN_SLOWDOWN else 1.0
-        comparison = replace(comparison, slower=slower, slow_chance=chance)
-    if comparison.failing_chance < 1:
-        effect, chance = _regress(runs.failed.astype(float), chosen, factors)
-        chance = max(chance, comparison.failing_chance)
-        comparison = replace(comparison, failing=effect, failing_chance=chance)
-    return comparison
+    plain, good, effects = compare(runs, chosen, ~chosen), runs.succeeded, []
+    categories = 1.0 * np.hstack([factor[:, None] == np.unique(factor) for factor in factors])
+    if (failing := _regress(runs.failed.astype(float), chosen, categories)) is None:
+        return None
+    slower = plain.slow_chance < 1 and _regress(
+        np.log1p(runs.duration_ms[good]), chosen[good], categories[good]
+    )
+    if slower and slower[0] >= math.log(MIN_SLOWDOWN):
+        value, low, high = map(math.exp, slower[:3])
+        chance = max(slower[3], plain.slow_chance)
+        effects.append(Effect("duration", value, low, high, int(onsets(chosen).sum()), chance))
+    if plain.failing_chance < 1 and failing[0] >= MIN_FAILURE_RATE_INCREASE:
+        outages = int((onsets(runs.failed) & chosen).sum())
+        value, low, high = (min(1.0, rate) for rate in failing[:3])
+        chance = max(failing[3], plain.failing_chance)
+        effects.append(Effect("failures", value, low, high, outages, chance))
+    return effects
+
+
+def chance_of_outages(runs: Runs, chosen: NDArray[np.bool_]) -> float:
+    """Return the p-value of outages beginning more often in some runs than in the rest."""
+    began = onsets(runs.failed)
+    could_begin = began | ~runs.failed
+    return chance_of_more(
+        *(int((side & mask).sum()) for side in (chosen, ~chosen) for mask in (began, could_begin))
+    )
 
 
 def _regress(
-    values: NDArray[np.float64], chosen: NDArray[np.bool_], factors: Sequence[NDArray[np.int64]]
-) -> tuple[float, float]:
-    """Return the effect of being chosen and its one-sided p-value; (0, 1) if factors explain it."""
-    from statsmodels.regression.linear_model import OLS  # takes seconds to import
+    values: NDArray[np.float64], chosen: NDArray[np.bool_], categories: NDArray[np.float64]
+) -> tuple[float, float, float, float] | None:
+    """Return the effect of being chosen, its range and its one-sided p-value.
 
-    categories = np.hstack([factor[:, None] == np.unique(factor) for factor in factors])
+    The standard error is the larger of the ordinary one and the one clustered by episode.
+    """
     columns = np.column_stack([values, chosen])
-    values, exposure = (columns - categories @ np.linalg.lstsq(1.0 * categories, columns)[0]).T
-    if exposure @ exposure < 2:
-        return 0.0, 1.0
-    fit = OLS(values, exposure).fit(cov_type="HAC", cov_kwds={"maxlags": _CORRELATED_RUNS})
-    effect = float(fit.params[0])
-    return effect, float(fit.pvalues[0]) / 2 if effect > 0 else 1.0
+    fit, _, rank, _ = np.linalg.lstsq(categories, columns)
+    values, exposure = (columns - categories @ fit).T
+    contrast, freedom = exposure @ exposure, max(1, len(values) - int(rank) - 1)
+    if contrast < _MIN_CONTRAST:
+        return None
+    effect = float(values @ exposure / contrast)
+    errors = values - effect * exposure
+    sums = np.bincount(np.cumsum(onsets(chosen) | onsets(~chosen)), errors * exposure)
+    error = math.sqrt(max(errors @ errors / freedom / contrast, sums @ sums / contrast**2, 1e-18))
+    reach = error * float(scipy.special.stdtrit(freedom, 0.975))
+    chance = float(scipy.special.stdtr(freedom, -effect / error))
+    return effect, effect - reach, effect + reach, chance

@@ -1,79 +1,99 @@
-"""Estimates what a recommendation saves in a month, so that those of different jobs compare."""
+"""Estimates what a recommendation saves, so that those of different jobs compare."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
+import scipy  # its submodules are loaded on first use
 from numpy.typing import NDArray
 
 from analytics.models.runs import Runs
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from engine.model.jobs.job import RetryPolicy
 
 if TYPE_CHECKING:
     from analytics.advice.retry import RetryAdvice
-    from analytics.advice.suspects import Suspect
 
 MONTH_US: Final = 30 * DAY_US
+EXTRAPOLATION_MAX: Final = 4
+"""A prediction is at most this multiple of what was observed."""
 
 
 class Gain(NamedTuple):
-    """The failed runs, milliseconds and retries that are saved in 30 days. Larger is better."""
+    """The failed runs, milliseconds and retries that are saved. Larger is better."""
 
     failures: int = 0
     time_ms: int = 0
     retries: int = 0
 
 
-def suspect_gain(suspect: Suspect) -> Gain:
-    """Return what it saves if a suspect's runs do as well as the others, from its first run on."""
-    runs, comparison = suspect.history.runs, suspect.comparison
-    affected = runs.only(suspect.affected)
-    period = months(runs.only(runs.at_us >= affected.at_us[0]))
-    failures = comparison.failing * len(affected) if comparison.failing_chance < 1 else 0.0
-    is_slow = comparison.slow_chance < 1 and comparison.slower > 1
-    share = 1 - 1 / comparison.slower if is_slow else 0.0
-    time_ms = share * float(affected.duration_ms[affected.succeeded].sum())
-    return Gain(failures=round(failures / period), time_ms=round(time_ms / period))
+class Prediction(NamedTuple):
+    """A gain in the next `period_s` seconds, with its 95% range."""
+
+    gain: Gain = Gain()
+    low: Gain = Gain()
+    high: Gain = Gain()
+    period_s: int = MONTH_US // SECOND_US
+
+
+def predict(runs: Runs, saved: NDArray[np.float64], since_us: int) -> Prediction:
+    """Project onto 30 days, or fewer for a short history, what a change would have saved.
+
+    The rows of `saved` are the gain since `since_us`, and its lower and upper bound.
+    """
+    period_us = min(1, EXTRAPOLATION_MAX * months(runs)) * MONTH_US
+    unit = next((unit for unit in (DAY_US, HOUR_US, MINUTE_US) if period_us >= unit), SECOND_US)
+    period_us = max(1, period_us // unit) * unit
+    observed_us = months(runs.only(runs.at_us >= since_us)) * MONTH_US
+    scaled = saved * min(EXTRAPOLATION_MAX, period_us / observed_us)
+    gain, low, high = (Gain(*map(round, row)) for row in scaled)
+    return Prediction(gain, low, high, int(period_us // SECOND_US))
+
+
+def predict_recurring(runs: Runs, saved: Gain, episodes: int, since_us: int = 0) -> Prediction:
+    """Project the savings of some episodes, with the Poisson range of their count."""
+    count = max(1, episodes)
+    bounds = scipy.special.gammaincinv([count, count + 1], [0.025, 0.975]) / count
+    return predict(runs, np.outer([1, *bounds], saved), since_us)
 
 
 def measured_gain(
-    runs: Runs, before: NDArray[np.bool_], after: NDArray[np.bool_], runs_a_month: float
+    runs: Runs, before: NDArray[np.bool_], after: NDArray[np.bool_], run_count: float
 ) -> Gain:
-    """Return what a change saves in a month, from the runs before and after it."""
+    """Return what a change saves in `run_count` runs, from the runs before and after it."""
     old, new = runs.only(before), runs.only(after)
     old_ms, new_ms = (side.duration_ms[side.succeeded] for side in (old, new))
     time_ms = float(old_ms.mean() - new_ms.mean()) if len(old_ms) and len(new_ms) else 0.0
     return Gain(
-        failures=round(float(old.failed.mean() - new.failed.mean()) * runs_a_month),
-        time_ms=round(time_ms * runs_a_month),
-        retries=round(float(old.attempts.mean() - new.attempts.mean()) * runs_a_month),
+        failures=round(float(old.failed.mean() - new.failed.mean()) * run_count),
+        time_ms=round(time_ms * run_count),
+        retries=round(float(old.attempts.mean() - new.attempts.mean()) * run_count),
     )
 
 
-def retry_gain(runs: Runs, current: RetryPolicy, advice: RetryAdvice) -> Gain:
-    """Estimate the failed runs or the retries that a recommended retry policy saves in a month.
+def retry_gain(current: RetryPolicy, advice: RetryAdvice) -> Gain:
+    """Estimate the failed runs or the retries that a recommended retry policy would have saved.
 
     Added attempts are assumed to succeed as often as the last one does now. A longer delay is
     assumed to save one retry for each run that now recovers after its second attempt.
     """
     if advice.policy is None:
         return Gain()
-    attempts, period = advice.policy.max_attempts, months(runs)
+    attempts = advice.policy.max_attempts
     if attempts > current.max_attempts:
         last = advice.recoveries[-1]
         still_failing = (1 - last.recovered / last.attempted) ** (attempts - current.max_attempts)
         recovered = (last.attempted - last.recovered) * (1 - still_failing)
-        return Gain(failures=round(recovered / period))
+        return Gain(failures=round(recovered))
     if attempts < current.max_attempts:
         removed = [recovery for recovery in advice.recoveries if recovery.attempt > attempts]
         return Gain(
-            failures=-round(sum(recovery.recovered for recovery in removed) / period),
-            retries=round(sum(recovery.attempted for recovery in removed) / period),
+            failures=-sum(recovery.recovered for recovery in removed),
+            retries=sum(recovery.attempted for recovery in removed),
         )
     late = sum(recovery.recovered for recovery in advice.recoveries[1:])
-    return Gain(retries=round(late / period))
+    return Gain(retries=late)
 
 
 def months(runs: Runs) -> float:

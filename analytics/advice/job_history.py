@@ -59,7 +59,7 @@ class JobHistory:
     Attributes:
         started_us: when each run started.
         is_scheduled: whether the job's schedule started each run.
-        is_repaired: whether a rerun of each run succeeded.
+        is_repaired: whether a rerun of each run succeeded, as soon as a retry could have.
         complete_since_us: earlier runs may have been left out.
     """
 
@@ -88,6 +88,11 @@ class JobHistory:
         return self.all_runs.only(self.is_scheduled)
 
     @cached_property
+    def starts_us(self) -> NDArray[np.int64]:
+        """When each scheduled run started."""
+        return self.started_us[self.is_scheduled]
+
+    @cached_property
     def hours(self) -> NDArray[np.int64]:
         """The local hour of each scheduled run."""
         return hours_of_day(self.runs)
@@ -113,7 +118,7 @@ class JobHistory:
     def usual_us(self) -> int:
         """The median duration of the successful scheduled runs."""
         took_ms = self.runs.duration_ms[self.runs.succeeded]
-        return int(1000 * np.median(took_ms)) if len(took_ms) else MINUTE_US
+        return max(1, int(1000 * np.median(took_ms))) if len(took_ms) else MINUTE_US
 
     @property
     def slow_us(self) -> int:
@@ -131,9 +136,12 @@ class JobHistory:
 
     def is_running(self, starts_us: NDArray[np.int64], length_us: int) -> Mask:
         """Return whether a run of this job overlaps each period of `length_us` from a start."""
-        begins_us, latest_ends_us = self._spans
-        begun = np.searchsorted(begins_us, starts_us + length_us)
-        return np.asarray((begun > 0) & (latest_ends_us[begun - 1] > starts_us))
+        begins_us, ends_us = self.latest_spans(starts_us + length_us)
+        return np.asarray((begins_us < starts_us + length_us) & (ends_us > starts_us))
+
+    def latest_spans(self, times_us: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the start and the end of the latest run that began before each time."""
+        return self._spans[:, np.searchsorted(self._spans[0], times_us) - 1]
 
     @cached_property
     def ended_us(self) -> NDArray[np.int64]:
@@ -141,6 +149,6 @@ class JobHistory:
         return self.started_us + np.rint(1000 * self.all_runs.duration_ms).astype(np.int64)
 
     @cached_property
-    def _spans(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    def _spans(self) -> NDArray[np.int64]:
         order = np.argsort(self.started_us)
-        return self.started_us[order], np.maximum.accumulate(self.ended_us[order])
+        return np.array([self.started_us[order], np.maximum.accumulate(self.ended_us[order])])

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final, Literal, NamedTuple
+from typing import Final
 
 import numpy as np
 import scipy  # its submodules are loaded on first use
 
-from analytics.advice.gains import MONTH_US, Gain, months
+from analytics.advice.comparison import MIN_FAILURES, onsets
+from analytics.advice.gains import MONTH_US, Gain, predict_recurring
 from analytics.advice.job_history import JobHistory
+from analytics.advice.recommendation import Recommendation
 from analytics.charts.units import milliseconds
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from engine.core.durations import format_duration
@@ -20,6 +22,8 @@ MIN_RUNS: Final = 10
 RECENT_RUNS: Final = 60
 NEAR_FRACTION: Final = 0.8
 """A limit is about to be reached once slow runs use this fraction of it."""
+NEAR_TIMEOUT_FRACTION: Final = 0.6
+"""If successful runs use this fraction of the timeout, slower runs are being cut off by it."""
 FAR_FACTOR: Final = 20
 """A timeout of an hour or more is far too long at this multiple of the longest run."""
 _FAR_HISTORY_US: Final = 35 * DAY_US
@@ -27,17 +31,7 @@ _FAR_HISTORY_US: Final = 35 * DAY_US
 _SAFETY_FACTOR: Final = 4
 
 
-class LimitAdvice(NamedTuple):
-    """A recommendation about a limit. `change` is empty if no setting can fix the problem."""
-
-    part: Literal["timeout", "overlap"]
-    title: str
-    reason: str
-    change: dict[str, Any]
-    gain: Gain = Gain()
-
-
-def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
+def advise_limits(history: JobHistory) -> Iterator[Recommendation]:
     """Yield advice on a timeout that is too short or too long, and on runs that will overlap."""
     job, runs = history.job, history.all_runs
     good = runs.only(runs.succeeded & (runs.attempts <= 1))
@@ -55,16 +49,29 @@ def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
 
     limit = f"the timeout is {format_duration(job.timeout_us)}"
     longest_us = 1000 * float(runs.duration_ms[runs.succeeded].max())
-    if 0 < job.timeout_us < job.timeout_us_max and is_near(job.timeout_us):
+    latest = runs.only(runs.at_us >= recent.at_us[0])
+    cut_off = latest.failed & (1000 * latest.duration_ms >= job.timeout_us * latest.attempts)
+    count = int(cut_off.sum())
+    times_out = (
+        cut_off[-2 * MIN_RUNS :].sum() >= MIN_FAILURES
+        and 1000 * recent.duration_ms.max() >= NEAR_TIMEOUT_FRACTION * job.timeout_us
+    )
+    if 0 < job.timeout_us < job.timeout_us_max and (times_out or is_near(job.timeout_us)):
         timeout = longer_timeout(job.timeout_us, slow_us + growth_us, job.timeout_us_max)
-        latest = runs.only(runs.at_us >= recent.at_us[0])
-        cut_off = int((latest.failed & (1000 * latest.duration_ms >= job.timeout_us)).sum())
-        yield LimitAdvice(
-            "timeout",
-            f"raise the timeout to {timeout}",
-            f"{limit}, but {state}",
-            {"timeout": timeout},
-            Gain(failures=round(cut_off / months(latest))),
+        timed_out = (
+            f", {count} of the last {len(latest)} runs failed after that long" if count else ""
+        )
+        yield Recommendation(
+            history=history,
+            part="timeout",
+            title=f"raise the timeout to {timeout}",
+            reason=f"{limit}{timed_out}, and {state}",
+            change={"timeout": timeout},
+            prediction=predict_recurring(
+                runs, Gain(count), int(onsets(cut_off).sum()), latest.at_us[0]
+            ),
+            limit_us=job.timeout_us,
+            group="" if count else "raise the timeout",
         )
     elif (
         job.timeout_us >= max(HOUR_US, FAR_FACTOR * (longest_us + growth_us))
@@ -72,20 +79,23 @@ def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
     ):
         needed_us = _round_up(max(5 * MINUTE_US, _SAFETY_FACTOR * (longest_us + growth_us)))
         timeout = format_duration(needed_us)
-        yield LimitAdvice(
-            "timeout",
-            f"lower the timeout to {timeout}",
-            f"{limit}, but the longest successful run took {milliseconds(longest_us / 1000)}, so "
-            "a run that hangs is noticed late",
-            {"timeout": timeout},
+        yield Recommendation(
+            history=history,
+            part="timeout",
+            title=f"lower the timeout to {timeout}",
+            reason=f"{limit}, but the longest successful run took {milliseconds(longest_us / 1000)}"
+            ", so a run that hangs is noticed late",
+            change={"timeout": timeout},
+            group="lower the timeout",
         )
     gap_us = shortest_interval(schedule_of(job.timing, job.id))
     if gap_us and is_near(gap_us):
-        yield LimitAdvice(
-            "overlap",
-            "make it faster, or run it less often",
-            f"the next run is due after {format_duration(gap_us)}, but {state}",
-            {},
+        yield Recommendation(
+            history=history,
+            part="overlap",
+            title="make it faster, or run it less often",
+            reason=f"the next run is due after {format_duration(gap_us)}, but {state}",
+            limit_us=gap_us,
         )
 
 

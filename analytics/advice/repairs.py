@@ -13,7 +13,7 @@ from typing import Any, Final, Literal, NamedTuple
 import numpy as np
 
 from analytics.advice.causes import rule_for
-from analytics.advice.limits import longer_timeout
+from analytics.advice.limits import NEAR_TIMEOUT_FRACTION, longer_timeout
 from analytics.advice.retry import suggest_retry
 from analytics.models.baseline import Baseline, find_baseline
 from analytics.models.runs import Runs
@@ -34,8 +34,6 @@ MIN_FIX_RATE: Final = 0.2
 LEAST: Final = 3
 ENOUGH: Final = 0.9
 CHANCE_MAX: Final = 0.001
-NEAR_TIMEOUT_FRACTION: Final = 0.6
-"""If successful runs use this fraction of the timeout, slower runs are being cut off by it."""
 
 Priority = Literal["high", "medium", "low"]
 

@@ -1,4 +1,4 @@
-"""Proposes other times for the runs that a suspect affects. No run is ever dropped."""
+"""Proposes other times for the runs that a claim is about. No run is ever dropped."""
 
 from __future__ import annotations
 
@@ -10,10 +10,9 @@ from typing import Final
 import numpy as np
 
 from analytics.advice.backtest import BackTest, backtest, latest
-from analytics.advice.comparison import MIN_RUNS, compare
-from analytics.advice.gains import Gain, suspect_gain
+from analytics.advice.claims import Cause, Claim
+from analytics.advice.comparison import CHANCE_MAX, MIN_RUNS, compare
 from analytics.advice.job_history import JobHistory, Mask
-from analytics.advice.suspects import Cause, Suspect
 from engine.core.clock import HOUR_US, SECOND_US
 from engine.core.containment import contained
 from engine.core.durations import format_duration
@@ -26,6 +25,8 @@ FEW_HOURS: Final = 6
 REMAINING_OVERLAP_MAX: Final = 0.25
 """The fraction of its overlap with another job that a move may leave."""
 _PROVEN_CHANCE_MAX: Final = 0.001
+_BROKEN_RUNS: Final = 10
+"""A job whose latest runs have failed this many times in a row needs a fix, not another time."""
 _TRIED_RUNS: Final = 2
 _LISTED_TIMES_MAX: Final = 3
 
@@ -59,36 +60,35 @@ class ProposedMove:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScheduleAdvice:
-    """A job's suspect, what avoiding it would save, and the moves that would, the best first."""
+    """A job's claim, and the moves that would avoid its cause, the best first."""
 
-    suspect: Suspect
-    gain: Gain
+    claim: Claim
     moves: list[ProposedMove]
 
 
-def advise_schedules(suspects: Sequence[Suspect]) -> dict[JobId, ScheduleAdvice]:
+def advise_schedules(claims: Sequence[Claim]) -> dict[JobId, ScheduleAdvice]:
     """Return at most one piece of advice for each job.
 
     Jobs with more to gain choose first. Of two jobs that slow each other down, only one moves,
     and the jobs of one target are sent to different hours.
     """
     bad_hours = defaultdict(set)
-    for suspect in suspects:
-        if suspect.cause in (Cause.HOUR, Cause.TARGET):
-            bad_hours[_target(suspect.history)].add(_utc_hour(suspect, 0))
-    current = [(suspect, suspect_gain(suspect)) for suspect in filter(_can_be_avoided, suspects)]
-    current.sort(key=lambda pair: (-pair[0].cause, pair[1]), reverse=True)
+    for claim in claims:
+        if claim.cause in (Cause.HOUR, Cause.TARGET):
+            bad_hours[_target(claim.history)].add(_utc_hour(claim, 0))
+    current = list(filter(_can_be_avoided, claims))
+    current.sort(key=lambda claim: (-claim.cause, claim.prediction.gain), reverse=True)
     advice: dict[JobId, ScheduleAdvice] = {}
     taken: dict[str, Counter[int]] = defaultdict(Counter)
-    for suspect, gain in current:
-        job, target = suspect.history.job, _target(suspect.history)
-        other = advice.get(suspect.neighbour.job.id) if suspect.neighbour else None
-        if job.id in advice or (other and other.suspect.neighbour is suspect.history):
+    for claim in current:
+        job, target = claim.history.job, _target(claim.history)
+        other = advice.get(claim.neighbour.job.id) if claim.neighbour else None
+        if job.id in advice or (other and other.claim.neighbour is claim.history):
             continue
         with contained("job", job.id):
-            if moves := _rank(suspect, list(_moves(suspect)), bad_hours[target], taken[target]):
-                advice[job.id] = ScheduleAdvice(suspect=suspect, gain=gain, moves=moves)
-                taken[target][_utc_hour(suspect, moves[0].shift_s)] += 1
+            if moves := _rank(claim, list(_moves(claim)), bad_hours[target], taken[target]):
+                advice[job.id] = ScheduleAdvice(claim=claim, moves=moves)
+                taken[target][_utc_hour(claim, moves[0].shift_s)] += 1
     return advice
 
 
@@ -96,49 +96,52 @@ def _target(history: JobHistory) -> str:
     return history.job.target or history.job.id
 
 
-def _utc_hour(suspect: Suspect, shift_s: int) -> int:
-    at_us = suspect.history.runs.at_us[suspect.affected][-1]
+def _utc_hour(claim: Claim, shift_s: int) -> int:
+    at_us = claim.history.runs.at_us[claim.affected][-1]
     return int((at_us + shift_s * SECOND_US) // HOUR_US % 24)
 
 
-def _can_be_avoided(suspect: Suspect) -> bool:
+def _can_be_avoided(claim: Claim) -> bool:
     """Return whether the trouble still occurs under the current schedule, and a move may help."""
-    history = suspect.history
-    if suspect.cause is Cause.EDIT or history.job.is_external or not history.schedule_times_s:
+    history = claim.history
+    if claim.cause is Cause.EDIT or history.job.is_external or not history.schedule_times_s:
         return False
-    affected = suspect.affected & history.ran_at(history.schedule_times_s)
+    affected = claim.affected & history.ran_at(history.schedule_times_s)
     is_recent = latest(np.ones(len(affected), dtype=bool))
-    if affected.sum() < MIN_RUNS or not (affected & is_recent).any():
+    if (
+        affected.sum() < MIN_RUNS
+        or not (affected & is_recent).any()
+        or history.runs.failed[-_BROKEN_RUNS:].all()
+    ):
         return False
-    if history.job.is_balanced and (suspect.neighbour or history).job.is_balanced:
+    if history.job.is_balanced and (claim.neighbour or history).job.is_balanced:
         return False  # the balancer spreads these jobs out within their windows
-    if suspect.cause is Cause.HOUR and len(history.schedule_times_s) > FEW_HOURS:
-        comparison = suspect.comparison
-        if not comparison.is_worse or comparison.failing_chance >= 1:
-            return False
-    for witness, compared, chosen in suspect.evidence.selections[:1]:
+    is_frequent = claim.cause is Cause.HOUR and len(history.schedule_times_s) > FEW_HOURS
+    if is_frequent and (claim.chance > 2 * CHANCE_MAX or claim.chance_of("failures") >= 1):
+        return False
+    for witness, compared, chosen in claim.evidence.selections[:1]:
         others = compared & ~chosen
         if others.any() and not compare(witness.runs, latest(chosen), latest(others)).looks_worse:
             return False
     return True
 
 
-def _moves(suspect: Suspect) -> Iterator[ProposedMove]:
-    """Yield the moves that avoid a suspect, except to times that have been no better."""
-    history = suspect.history
-    hours = _hours_to_move(suspect)
+def _moves(claim: Claim) -> Iterator[ProposedMove]:
+    """Yield the moves that avoid a claim's cause, except to times that have been no better."""
+    history = claim.history
+    hours = _hours_to_move(claim)
     times = [time for time in history.schedule_times_s if time // HOUR_S in hours]
     if not times:
         return
     current = history.ran_at(times)
-    for shift_s in _shifts(suspect, times):
+    for shift_s in _shifts(claim, times):
         timing = moved(history.job.timing, hours, shift_s)
-        if timing is None or _still_overlaps(suspect, current, shift_s):
+        if timing is None or (claim.neighbour and _still_overlaps(claim, current, shift_s)):
             continue
         tried, test = history.ran_at([time + shift_s for time in times]) & ~current, None
-        if tried.sum() >= _TRIED_RUNS:
-            comparison = compare(history.runs, current, tried)
-            if comparison.chance <= _PROVEN_CHANCE_MAX:
+        if (spared := tried & claim.applies(-shift_s)).sum() >= _TRIED_RUNS:
+            comparison = compare(history.runs, current & claim.affected, spared)
+            if compare(history.runs, current, tried).chance <= _PROVEN_CHANCE_MAX:
                 test = backtest(history.runs, current, tried)
             if not (test.holds if test else comparison.looks_worse):
                 continue
@@ -147,22 +150,22 @@ def _moves(suspect: Suspect) -> Iterator[ProposedMove]:
         )
 
 
-def _hours_to_move(suspect: Suspect) -> set[int]:
-    history = suspect.history
+def _hours_to_move(claim: Claim) -> set[int]:
+    history = claim.history
     if history.gap_s < HOUR_S:
         return set(range(24))
     counts = {
-        time // HOUR_S: int((suspect.affected & history.ran_at([time])).sum())
+        time // HOUR_S: int((claim.affected & history.ran_at([time])).sum())
         for time in history.schedule_times_s
     }
     return {hour for hour, count in counts.items() if 2 * count > max(counts.values())}
 
 
-def _shifts(suspect: Suspect, times: list[int]) -> set[int]:
+def _shifts(claim: Claim, times: list[int]) -> set[int]:
     """Return the shifts in seconds to consider."""
-    history = suspect.history
+    history = claim.history
     gap_s = history.gap_s
-    if gap_s <= HOUR_S and suspect.cause is not Cause.NEIGHBOUR:
+    if gap_s <= HOUR_S and claim.cause is not Cause.NEIGHBOUR:
         return {HOUR_S // 2} if gap_s == HOUR_S else set()
     step_s = next(step for step in (HOUR_S, 300, 60, 1) if gap_s > step or step == 1)
     shifts = {sign * shift for shift in range(step_s, gap_s, step_s) for sign in (1, -1)}
@@ -172,22 +175,18 @@ def _shifts(suspect: Suspect, times: list[int]) -> set[int]:
     return {shift for shift in shifts if step_s <= abs(shift) < gap_s}
 
 
-def _still_overlaps(suspect: Suspect, current: Mask, shift_s: int) -> bool:
-    if suspect.neighbour is None:
-        return False
-    history = suspect.history
-    starts_us = history.started_us[history.is_scheduled][current] + shift_s * SECOND_US
-    remaining = suspect.neighbour.is_running(starts_us, max(1, history.usual_us))
-    return bool(remaining.sum() > REMAINING_OVERLAP_MAX * (suspect.affected & current).sum())
+def _still_overlaps(claim: Claim, current: Mask, shift_s: int) -> bool:
+    remaining = claim.applies(shift_s) & current
+    return bool(remaining.sum() > REMAINING_OVERLAP_MAX * (claim.affected & current).sum())
 
 
 def _rank(
-    suspect: Suspect, moves: list[ProposedMove], bad_hours: set[int], taken: Counter[int]
+    claim: Claim, moves: list[ProposedMove], bad_hours: set[int], taken: Counter[int]
 ) -> list[ProposedMove]:
     """Order moves: proven ones, then the nearest. A later time is safer, as inputs are ready."""
 
     def cost(move: ProposedMove) -> tuple[bool, bool, float, bool]:
-        hour = _utc_hour(suspect, move.shift_s)
+        hour = _utc_hour(claim, move.shift_s)
         crowding_s = HOUR_S * taken[hour] if abs(move.shift_s) >= HOUR_S else 0
         is_bad = hour in bad_hours and abs(move.shift_s) >= HOUR_S
         return move.backtest is None, is_bad, abs(move.shift_s) + crowding_s, move.shift_s < 0

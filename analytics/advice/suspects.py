@@ -8,22 +8,29 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
-from enum import IntEnum
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 import scipy  # its submodules are loaded on first use
 
-from analytics.advice.comparison import MIN_FAILURES, MIN_RUNS, Comparison, adjust, compare
-from analytics.advice.evidence import Evidence, Selection
+from analytics.advice.claims import Cause, Claim, Evidence, Selection
+from analytics.advice.comparison import (
+    MIN_FAILURE_RATE_INCREASE,
+    MIN_RUNS,
+    Effect,
+    chance_of_outages,
+    compare,
+    estimate,
+    onsets,
+)
 from analytics.advice.job_history import JobHistory, Mask
 from analytics.models.formatting import format_local_day
+from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_larger
 from analytics.stats.hours import hours_of_week
-from engine.core.clock import HOUR_US, MINUTE_US
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US
 from engine.core.containment import contained
-from engine.core.extras import missing_extra
 from engine.model.parameter import quote_literal
 
 MIN_HISTORY: Final = 20
@@ -34,6 +41,7 @@ MIN_WITNESSES: Final = 2
 """How many jobs must be worse at an hour than at their others, for their target to be suspected."""
 MIN_FAILING_JOBS: Final = 3
 """The same for jobs that run once a day, which can only be compared with each other."""
+MIN_EPISODES: Final = 3
 _SHOWN_JOBS_MAX: Final = 20
 _LEVEL_RUNS: Final = 15
 """Runs over which a job's level counts as constant."""
@@ -41,41 +49,11 @@ _EDITS_MAX: Final = 3
 _HALF_HOUR_US: Final = 30 * MINUTE_US
 
 
-class Cause(IntEnum):
-    """The kinds of cause that a suspect can have, the most specific first."""
-
-    NEIGHBOUR = 1
-    HOUR = 2
-    TARGET = 3
-    EDIT = 4
-
-
-@dataclass(frozen=True, kw_only=True, eq=False)
-class Suspect:
-    """A possible cause of trouble in the `affected` scheduled runs of a job.
-
-    `subject` is what the evidence's claim is about, if that is not the job itself.
-    """
-
-    history: JobHistory
-    cause: Cause
-    comparison: Comparison
-    affected: Mask
-    evidence: Evidence
-    neighbour: JobHistory | None = None
-    subject: str = ""
-
-    @property
-    def claim(self) -> str:
-        """The evidence in words."""
-        return f"{self.subject or 'it'} {self.evidence.claim}"
-
-
-def find_suspects(histories: Sequence[JobHistory]) -> list[Suspect]:
-    """Return the suspects of all jobs."""
-    neighbourhood = _Neighbourhood(histories) if missing_extra("analytics") is None else None
-    candidates: list[Suspect] = []
-    hours_by_target: dict[str, list[Suspect]] = defaultdict(list)
+def find_claims(histories: Sequence[JobHistory]) -> list[Claim]:
+    """Return the claims of all jobs."""
+    neighbourhood = _Neighbourhood(histories)
+    candidates: list[Claim] = []
+    hours_by_target: dict[str, list[Claim]] = defaultdict(list)
     jobs_by_target: dict[str, list[JobHistory]] = defaultdict(list)
     tests: Counter[JobHistory] = Counter()
     for history in histories:
@@ -84,61 +62,113 @@ def find_suspects(histories: Sequence[JobHistory]) -> list[Suspect]:
         with contained("job", history.job.id):
             hours = list(_hours(history))
             found = [*hours, *_edits(history)]
-            for neighbour in neighbourhood.of(history) if neighbourhood else ():
+            for neighbour in neighbourhood.of(history):
                 found += _overlap(history, neighbour)
             tests[history] += len(found)
-            candidates += [suspect for suspect in found if suspect.comparison.chance < 1]
+            candidates += [claim for claim in found if claim.chance < 1]
             if target := history.job.target:
                 hours_by_target[target] += hours
                 jobs_by_target[target].append(history)
     for target, jobs in jobs_by_target.items():
         found = [*_target_hours(jobs, hours_by_target[target]), *_failing_target_hours(jobs)]
-        tests.update(suspect.history for suspect in found)
+        tests.update(claim.history for claim in found)
         candidates += found
     return _discoveries(candidates, +tests)
 
 
-def _discoveries(candidates: Sequence[Suspect], tests: Counter[JobHistory]) -> list[Suspect]:
+def _discoveries(candidates: Sequence[Claim], tests: Counter[JobHistory]) -> list[Claim]:
     """Return the candidates that survive both corrections, given each job's number of tests."""
-    chances = {each: each.comparison.chance * tests[each.history] for each in candidates}
+    chances = {each: each.chance * tests[each.history] for each in candidates}
     best = dict.fromkeys(tests, 1.0)
-    for suspect, chance in chances.items():
-        best[suspect.history] = min(best[suspect.history], chance)
+    for claim, chance in chances.items():
+        best[claim.history] = min(best[claim.history], chance)
     ordered = np.sort([*best.values()])
     rates = scipy.stats.false_discovery_control(ordered) if candidates else ordered
     limit = ordered[rates <= FALSE_DISCOVERY_RATE].max(initial=-1.0)
-    return [suspect for suspect, chance in chances.items() if chance <= limit]
+    return [
+        replace(
+            claim,
+            effects=[each for each in claim.effects if 2 * each.chance <= FALSE_DISCOVERY_RATE],
+        )
+        for claim, chance in chances.items()
+        if chance <= limit
+    ]
 
 
-def _suspect(
-    cause: Cause, selection: Selection, condition: str, condition_sql: str
-) -> Iterator[Suspect]:
+def _claim(
+    cause: Cause, evidence: Evidence, neighbour: JobHistory | None = None
+) -> Iterator[Claim]:
     """Compare the affected runs with the rest, if there are enough of both."""
-    history, compared, affected = selection
+    history, compared, affected = evidence.selections[0]
     chosen, others = compared & affected, compared & ~affected
     if min(np.count_nonzero(chosen), np.count_nonzero(others)) >= MIN_RUNS:
-        yield Suspect(
-            history=history,
-            cause=cause,
-            comparison=compare(history.runs, chosen, others),
-            affected=chosen,
-            evidence=Evidence([selection], condition, condition_sql),
+        claim = Claim(
+            history=history, cause=cause, affected=chosen, evidence=evidence, neighbour=neighbour
         )
+        limit = FALSE_DISCOVERY_RATE if neighbour else 1
+        yield _tested(claim) if compare(history.runs, chosen, others).chance < limit else claim
 
 
-def _hours(history: JobHistory) -> Iterator[Suspect]:
+def _tested(claim: Claim) -> Claim:
+    """Give a claim the effects that recur, and that the weekday, hour and level do not explain."""
+    history, compared, _ = claim.evidence.selections[0]
+    runs, chosen = history.runs.only(compared), claim.affected[compared]
+    weekdays, hours = np.divmod(hours_of_week(runs.at_us, runs.timezone), 24)
+    if claim.cause is Cause.EDIT:  # it happens once, and is itself a change of level
+        effects = estimate(runs, chosen, [weekdays])
+        effects = estimate(runs, chosen, [0 * weekdays]) if effects is None else effects
+        return replace(claim, effects=effects or ())
+    was_moved = claim.cause is Cause.HOUR and len(history.schedule_times_s) == 1
+    factors = [] if was_moved else [_levels(runs)]
+    factors += [hours] if claim.neighbour else []
+    effects = estimate(runs, chosen, [weekdays, *factors])
+    if effects is None and _may_compete(claim):
+        alone = ~chosen & np.isin(weekdays, weekdays[chosen])
+        if not alone.any() or compare(runs, chosen, alone).looks_worse:
+            claim, effects = replace(claim, may_be_weekday=True), estimate(runs, chosen, factors)
+    effects = [
+        effect._replace(chance=max(effect.chance, chance_of_outages(runs, chosen)))
+        if effect.measure == "failures"
+        else effect
+        for effect in effects or ()
+        if effect.episodes >= MIN_EPISODES or (was_moved and effect.measure == "duration")
+    ]
+    return replace(claim, effects=effects)
+
+
+def _levels(runs: Runs) -> np.ndarray:
+    """Number the periods in which a job's level counts as constant. Its largest shift ends one."""
+    numbers, log_ms = np.arange(len(runs)), np.log1p(np.nan_to_num(runs.duration_ms))
+    shift = np.abs(np.cumsum(log_ms - log_ms.mean())).argmax()
+    return np.asarray((numbers - shift - 1) // max(_LEVEL_RUNS, len(runs) // 30))
+
+
+def _may_compete(claim: Claim) -> bool:
+    """Return whether the neighbour uses the job's target, for long enough to be worth a trial."""
+    own, other = claim.history, claim.neighbour
+    if other is None or not own.job.target or own.job.target != other.job.target:
+        return False
+    return bool(2000 * np.median(other.all_runs.duration_ms) >= own.usual_us)
+
+
+def _hours(history: JobHistory) -> Iterator[Claim]:
     """Compare each hour of the day at which a job has run with its other hours."""
     everything, zone = np.ones(len(history.runs), dtype=bool), history.runs.timezone
     for hour in np.unique(history.hours):
-        yield from _suspect(
-            Cause.HOUR,
-            Selection(history, everything, history.hours == hour),
-            f"between {hour:02}:00 and {hour:02}:59",
+        affected = history.hours == hour
+        first, last = (
+            f"{hour:02}:{time // 60 % 60:02}"
+            for time in np.sort(history.times_s[affected])[[0, -1]]
+        )
+        evidence = Evidence(
+            [Selection(history, everything, affected)],
+            f"at {first} {zone}" if first == last else f"between {first} and {last} {zone}",
             f"hour(timezone({quote_literal(zone)}, scheduled_time)) = {hour}",
         )
+        yield from _claim(Cause.HOUR, evidence)
 
 
-def _edits(history: JobHistory) -> Iterator[Suspect]:
+def _edits(history: JobHistory) -> Iterator[Claim]:
     """Compare the runs since each of a job's latest edits with those just before it."""
     runs = history.runs
     numbers, newest = np.arange(len(runs)), np.maximum.accumulate(runs.version)
@@ -147,57 +177,36 @@ def _edits(history: JobHistory) -> Iterator[Suspect]:
         day = format_local_day(int(runs.at_us[first]), runs.timezone, int(runs.at_us[-1]))
         is_near = np.abs(numbers - first + 0.5) < MIN_RUNS
         is_latest = is_after & (numbers >= len(runs) - MIN_RUNS)
-        for suspect in _suspect(
-            Cause.EDIT,
-            Selection(history, numbers >= first - 4 * _LEVEL_RUNS, runs.version >= version),
+        evidence = Evidence(
+            [Selection(history, numbers >= first - 4 * _LEVEL_RUNS, runs.version >= version)],
             f"since version {version} of {day}",
             f"job_version >= {version}",
+        )
+        # The trouble must have begun at the edit, and not be over.
+        if all(
+            compare(runs, after, is_near & ~is_after).looks_worse
+            for after in (is_near & is_after, is_latest)
         ):
-            # The trouble must have begun at the edit, and not be over.
-            if all(
-                compare(runs, after, is_near & ~is_after).looks_worse
-                for after in (is_near & is_after, is_latest)
-            ):
-                yield suspect
+            yield from _claim(Cause.EDIT, evidence)
 
 
-def _overlap(history: JobHistory, neighbour: JobHistory) -> Iterator[Suspect]:
+def _overlap(history: JobHistory, neighbour: JobHistory) -> Iterator[Claim]:
     """Compare the runs during which another job was running with the rest.
 
     A slow run overlaps more jobs by chance, so only the usual duration from its start counts.
     """
     runs, job, other = history.runs, history.job, neighbour.job
-    length_us = max(1, history.usual_us)
-    affected = neighbour.is_running(history.started_us[history.is_scheduled], length_us)
+    affected = neighbour.is_running(history.starts_us, history.usual_us)
     compared = runs.at_us >= neighbour.complete_since_us
     name = other.name if other.namespace == job.namespace else f"{other.namespace}/{other.name}"
-    for suspect in _suspect(
-        Cause.NEIGHBOUR,
-        Selection(history, compared, affected),
+    evidence = Evidence(
+        [Selection(history, compared, affected)],
         f"when {name} is running",
         f"EXISTS (FROM runs WHERE job_id = {quote_literal(other.id)}\n"
         "        AND (is_success OR is_failure) AND completed_at > run.started_at\n"
-        f"        AND started_at < run.started_at + to_microseconds({length_us}))",
-    ):
-        comparison = suspect.comparison
-        if comparison.chance <= FALSE_DISCOVERY_RATE:
-            shown = runs.only(compared)
-            comparison = adjust(comparison, shown, affected[compared], _factors(suspect, neighbour))
-        yield replace(suspect, comparison=comparison, neighbour=neighbour)
-
-
-def _factors(suspect: Suspect, neighbour: JobHistory) -> list[np.ndarray]:
-    """Return what else may explain a difference between a job's runs with and without another.
-
-    Jobs with different targets may just share a busy weekday or month. For jobs with the same
-    target, a trial is worthwhile even then.
-    """
-    history, compared, _ = suspect.evidence.selections[0]
-    at_us = history.runs.at_us[compared]
-    hours = hours_of_week(at_us, history.runs.timezone)
-    if history.job.target and history.job.target == neighbour.job.target:
-        return [hours % 24]
-    return [hours % 24, hours // 24, np.arange(len(at_us)) // max(_LEVEL_RUNS, len(at_us) // 30)]
+        f"        AND started_at < run.started_at + to_microseconds({history.usual_us}))",
+    )
+    return _claim(Cause.NEIGHBOUR, evidence, neighbour)
 
 
 class _Neighbourhood:
@@ -248,43 +257,40 @@ def _daily_jobs(jobs: Sequence[JobHistory]) -> dict[int, list[JobHistory]]:
 
 
 def _pooled(
-    history: JobHistory, comparison: Comparison, evidence: Evidence, subject: str
-) -> Iterator[Suspect]:
+    history: JobHistory, effects: Sequence[Effect], evidence: Evidence, subject: str
+) -> Iterator[Claim]:
     """Apply what other jobs show about a target at some hour to a daily job of that hour."""
     affected = history.hours == history.hours[-1]
-    failing = min(comparison.failing, float(history.runs.failed[affected].mean()))
-    if history.runs.failed[affected].sum() < MIN_FAILURES:
-        comparison = replace(comparison, failing_chance=1.0)
+    outages = (onsets(history.runs.failed) & affected).sum()
     own = compare(history.runs, affected, ~affected)
     if (~affected).sum() < MIN_RUNS or own.looks_worse:
-        yield Suspect(
+        yield Claim(
             history=history,
             cause=Cause.TARGET,
-            comparison=replace(comparison, failing=failing),
+            effects=[
+                each for each in effects if each.measure == "duration" or outages >= MIN_EPISODES
+            ],
             affected=affected,
             evidence=evidence,
             subject=subject,
         )
 
 
-def _target_hours(jobs: Sequence[JobHistory], hours: Sequence[Suspect]) -> Iterator[Suspect]:
+def _target_hours(jobs: Sequence[JobHistory], hours: Sequence[Claim]) -> Iterator[Claim]:
     """Combine what a target's jobs show about an hour, each compared with its own other hours."""
     by_hour = defaultdict(list)
-    for suspect in hours:
-        by_hour[_utc_hour(suspect.history, suspect.affected)].append(suspect)
+    for claim in hours:
+        by_hour[_utc_hour(claim.history, claim.affected)].append(claim)
     for hour, daily in _daily_jobs(jobs).items():
         witnesses = by_hour[hour]
-        worse = [witness for witness in witnesses if witness.comparison.chance < 1]
+        worse = [witness for witness in witnesses if witness.chance < 1]
         if len(worse) < MIN_WITNESSES or 2 * len(worse) <= len(witnesses):
             continue
-        chances = [
-            (each.comparison.slow_chance, each.comparison.failing_chance) for each in witnesses
-        ]
-        slow_chance, failing_chance = scipy.stats.combine_pvalues(
-            np.maximum(chances, 1e-300)
-        ).pvalue
-        typical = sorted(worse, key=lambda witness: witness.comparison.chance)[len(worse) // 2]
-        pooled = replace(typical.comparison, slow_chance=slow_chance, failing_chance=failing_chance)
+        typical = sorted(worse, key=lambda witness: witness.chance)[len(worse) // 2]
+        pooled = []
+        for effect in typical.effects:
+            chances = [max(1e-300, each.chance_of(effect.measure)) for each in witnesses]
+            pooled.append(effect._replace(chance=scipy.stats.combine_pvalues(chances).pvalue))
         for history in daily:
             other = typical.history.job
             subject = (
@@ -294,7 +300,7 @@ def _target_hours(jobs: Sequence[JobHistory], hours: Sequence[Suspect]) -> Itera
             yield from _pooled(history, pooled, typical.evidence, subject)
 
 
-def _failing_target_hours(jobs: Sequence[JobHistory]) -> Iterator[Suspect]:
+def _failing_target_hours(jobs: Sequence[JobHistory]) -> Iterator[Claim]:
     """Compare the failure rates of a target's daily jobs at one hour with those at the others."""
     by_hour = _daily_jobs(jobs)
     for hour, daily in by_hour.items():
@@ -304,12 +310,13 @@ def _failing_target_hours(jobs: Sequence[JobHistory]) -> Iterator[Suspect]:
         rates, other_rates = (
             np.array([history.runs.failed.mean() for history in group]) for group in (daily, others)
         )
-        comparison = Comparison(
-            slower=1.0, failing=float(np.median(rates) - np.median(other_rates))
-        )
-        if not comparison.looks_worse:
+        low, value, high = np.quantile(rates, [0.025, 0.5, 0.975]) - np.median(other_rates)
+        if value < MIN_FAILURE_RATE_INCREASE:
             continue
-        comparison = replace(comparison, failing_chance=chance_of_larger(rates, other_rates))
+        days = {at // DAY_US for job in daily for at in job.runs.at_us[onsets(job.runs.failed)]}
+        effect = Effect(
+            "failures", value, low, high, len(days), chance_of_larger(rates, other_rates)
+        )
         selections = [
             Selection(history, history.runs.at_us >= 0, history.runs.at_us // HOUR_US % 24 == hour)
             for history in (*daily[:_SHOWN_JOBS_MAX], *others[:_SHOWN_JOBS_MAX])
@@ -321,4 +328,4 @@ def _failing_target_hours(jobs: Sequence[JobHistory]) -> Iterator[Suspect]:
         )
         for history in daily:
             subject = f"daily jobs that use {history.job.target}"
-            yield from _pooled(history, comparison, evidence, subject)
+            yield from _pooled(history, [effect], evidence, subject)

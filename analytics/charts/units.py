@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime, time, timedelta
 from math import floor, log10
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
+from engine.core.clock import DAY_US, SECOND_US
+from engine.core.durations import format_duration
 from engine.core.english import counted
 
 _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
@@ -97,25 +99,33 @@ def milliseconds(value: float | None) -> str:
     return "–" if value is None else duration(value * 1e6)
 
 
-def describe_gain(gain: Mapping[str, Any]) -> str:
-    """Describe what a recommendation saves and adds in a month.
+def describe_gain(row: Mapping[str, Any], field: str = "gain") -> str:
+    """Describe what a recommendation saves and adds. Older nodes send no range and no period.
 
-    >>> describe_gain({"failures": -1, "time_ms": 36_000_000, "retries": 0})
+    >>> describe_gain({"gain": {"failures": -1, "time_ms": 36_000_000, "retries": 0}})
     'saves 10.0 h of run time and adds 1 failed run a month'
     """
-    time_ms = abs(gain["time_ms"])
-    time = f"{time_ms / 3_600_000:,.1f} h" if time_ms >= 7_200_000 else milliseconds(time_ms)
+
+    def time(ms: int) -> str:
+        return f"{ms / 3_600_000:,.1f} h" if ms >= 7_200_000 else milliseconds(ms)
+
+    def span(name: str, show: Callable[[int], str] = "{:,}".format) -> str:
+        ends = dict.fromkeys(show(abs(end[name])) for end in row.get(f"{field}_range", ()))
+        return f" ({' to '.join(ends)})" if len(ends) > 1 else ""
+
+    gain, period_us = row[field], row.get("gain_period_s", 0) * SECOND_US
+    period = f"in {format_duration(period_us)}" if 0 < period_us < 30 * DAY_US else "a month"
     amounts = (
-        (gain["failures"], counted(abs(gain["failures"]), "failed run")),
-        (gain["time_ms"], f"{time} of run time"),
-        (gain["retries"], counted(abs(gain["retries"]), "retry", "retries")),
+        (gain["failures"], counted(abs(gain["failures"]), "failed run") + span("failures")),
+        (gain["time_ms"], f"{time(abs(gain['time_ms']))} of run time{span('time_ms', time)}"),
+        (gain["retries"], counted(abs(gain["retries"]), "retry", "retries") + span("retries")),
     )
     parts = [
         f"{verb} {' and '.join(texts)}"
         for verb, sign in (("saves", 1), ("adds", -1))
         if (texts := [text for amount, text in amounts if sign * amount > 0])
     ]
-    return f"{' and '.join(parts)} a month" if parts else "makes no measurable difference"
+    return f"{' and '.join(parts)} {period}" if parts else "makes no measurable difference"
 
 
 def dollars(amount: float, *, signed: bool = False) -> str:

@@ -10,7 +10,7 @@ import numpy as np
 from analytics.advice.job_history import JobHistory, JobSettings
 from analytics.advice.retry import suggest_retry
 from analytics.advice.schedule import advise_schedules
-from analytics.advice.suspects import find_suspects
+from analytics.advice.suspects import find_claims
 from analytics.models.runs import Runs
 from engine.core.ids import JobId
 from engine.history.queries.costs import Charge, CostSums
@@ -106,7 +106,7 @@ def better_slot(
 ) -> Saving | None:
     """Return the saving from moving a job out of the hours in which it runs slower."""
     history = JobHistory.of_scheduled_runs(JobSettings(id=job_id, timing=timing), runs)
-    advice = advise_schedules(find_suspects([history])).get(job_id)
+    advice = advise_schedules(find_claims([history])).get(job_id)
     if advice is None or (test := advice.moves[0].backtest) is None or test.time_saved <= 0:
         return None
     move = advice.moves[0]

@@ -33,8 +33,8 @@ def recommendation_card(
     """Show one recommendation: the change, its gain and its buttons beside the evidence."""
     name = f"{row['job_id']}_{row['part']}_{row['version']}"
     with st.container(border=True, key=f"card_recommendation_{name}"):
-        found, charts = row["evidence"], evidence.evidence_charts(row)
-        columns = st.columns(COLUMNS if charts else 1, gap="medium")
+        found, chart = row["evidence"], evidence.evidence_chart(row)
+        columns = st.columns(COLUMNS if chart and has_details else 1, gap="medium")
         with columns[0], st.container(gap="xsmall"):
             _summary(row)
             with st.container(horizontal=True, vertical_alignment="center"):
@@ -42,25 +42,65 @@ def recommendation_card(
                     _buttons(console, row, name)
                 if has_details and st.button("Show details", type="tertiary", key=f"more_{name}"):
                     console.go("schedules", job=row["job_id"])
-        if charts:
-            with columns[1]:
-                for column, chart in zip(st.columns(len(charts)), charts, strict=True):
-                    with column:
-                        st.caption(chart.title)
-                        draw_chart(chart, key=f"{chart.unit}_{name}", height=evidence.HEIGHT_PX)
+        if chart:
+            with columns[-1]:
+                draw_chart(chart, key=f"chart_{name}", height=260 if has_details else 340)
                 runs = RunFilter(TimeRange.parse(ALL_TIME), job=row["job_id"])
                 sql = found["sql"] if found else runs.sql(console, BY_ATTEMPTS, BY_FIRST_COLUMN)
                 run_links(console, runs, sql)
 
 
+def group_card(console: Console, rows: list[types.RankedRecommendation]) -> None:
+    """Show the same advice for several jobs as one entry, with a button that applies it to all."""
+    title, jobs = rows[0]["group"], console.client.jobs
+    with st.container(border=True, gap="xsmall", key=f"card_group_{title}"):
+        st.markdown(f"**{len(rows)} jobs**\n#### {plain(sentence(title)[:-1])}", anchors=False)
+        table = [
+            {
+                "job": f"{row['namespace']}/{row['job_name']}",
+                "change": row["title"],
+                "reason": row["reason"],
+            }
+            for row in rows
+        ]
+        with st.expander("Show jobs"):
+            st.dataframe(table, key=f"group_{title}", alt=f"Jobs with the advice to {title}")
+        own = [
+            row
+            for row in rows
+            if console.may("job:update", row["namespace"]) and not row["managed_in_git"]
+        ]
+        name = subject_key(
+            f"apply_{title}", [(row["job_id"], row["version"], row["change"]) for row in own]
+        )
+        if own and st.button(
+            f"Apply to {counted(len(own), 'job')}", icon=":material/check:", key=name
+        ):
+            _carry_out(
+                console,
+                name,
+                lambda key: [
+                    jobs.apply_recommendations(
+                        row["job_id"],
+                        part=cast(Any, row["part"]),
+                        if_match=row["version"],
+                        idempotency_key=f"{key}-{index}",
+                    )
+                    for index, row in enumerate(own)
+                ],
+                "Recommendations applied",
+            )
+
+
 def _summary(row: types.RankedRecommendation) -> None:
     state = "" if row["enabled"] else " :gray-badge[disabled]"
+    state += " :red-badge[failing]" if row.get("urgent") else ""
     state += " :gray-badge[dismissed]" if row["dismissed"] else ""
     st.markdown(f"**{plain(row['job_name'])}** :gray[{plain(row['namespace'])}]{state}")
     st.markdown(f"#### {plain(sentence(row['title'])[:-1])}", anchors=False)
     st.markdown(plain(sentence(row["reason"])))
     if any(row["gain"].values()):
-        st.markdown(f"Predicted: **{describe_gain(row['gain'])}**.")
+        st.markdown(f"Predicted: **{describe_gain(row)}**.")
     if schedule := row["schedule"]:
         basis = (
             "Past runs cannot confirm this time, so try it first."
@@ -155,11 +195,11 @@ def applied_card(console: Console, row: types.AppliedRecommendation) -> None:
             f":gray[{plain(row['by'])}, {clock(row['at'], console.zone)}]"
         )
         st.markdown(plain(sentence(row["reason"])))
-        if predicted := row["predicted_gain"]:
-            st.markdown(f"Predicted: {describe_gain(predicted)}.")
+        if row["predicted_gain"]:
+            st.markdown(f"Predicted: {describe_gain(row, 'predicted_gain')}.")
         runs, measured = counted(row["measured_runs"], "run"), row["measured_gain"]
         st.markdown(
-            f"Measured on {runs}: **{describe_gain(measured)}**."
+            f"Measured on {runs}: **{describe_gain(row, 'measured_gain')}**."
             if measured
             else ":gray[The real gain appears after three runs.]"
         )

@@ -4,45 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from analytics.charts.colors import ACCENT, GREY
-from analytics.reports.document import Chart, Unit
-from engine.core.english import counted
+from analytics.reports.document import Chart
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 HEIGHT_PX: Final = 200
-STRAY_FAILURE_RATE: Final = 0.05
 
 
-def evidence_charts(row: types.RankedRecommendation) -> list[Chart]:
-    """Chart the affected runs beside the others, or else the results of retries, if any."""
-    if found := row["evidence"]:
-        groups = found["affected"], found["others"]
-        affected, others = (one["failed"] / one["runs"] for one in groups)
-        charts = [
-            _groups_chart(found, "Median duration", "ms", *(one["median_ms"] for one in groups)),
-            _groups_chart(found, "Failure rate", "share", affected, others),
-        ]
-        # A stray failure among the other runs would fill the axis.
-        return charts[:1] if affected <= others < STRAY_FAILURE_RATE else charts
-    return [_attempts_chart(row["retry"])] if row["retry"] and row["retry"]["attempts"] else []
-
-
-def _groups_chart(
-    evidence: types.RecommendationEvidence, title: str, unit: Unit, *values: float | None
-) -> Chart:
-    return Chart(
-        title=title,
-        shape="bars",
-        unit=unit,
-        labels=(
-            f"{evidence['affected']['runs']:,} affected",
-            counted(evidence["others"]["runs"], "other"),
-        ),
-        series={title: values},
-        tones=("bad" if unit == "share" else "calm",),
-    )
+def evidence_chart(row: types.RankedRecommendation) -> Chart | None:
+    """Return the chart of a recommendation's runs, or else of its retries, if any."""
+    if chart := row.get("chart"):
+        return msgspec.convert(chart, Chart)
+    return _attempts_chart(row["retry"]) if row["retry"] and row["retry"]["attempts"] else None
 
 
 def _attempts_chart(change: types.RecommendedRetries) -> Chart:

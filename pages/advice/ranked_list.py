@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
+from app.client.recommendations import group_equal
 from app.console.session import Console
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import plain
@@ -13,7 +14,7 @@ from app.console.widgets.layout import empty_state, first_job, offer_history
 from engine.core.english import counted
 from pages.advice import evidence
 from pages.advice.balancing import move_button, undoable_batches
-from pages.advice.cards import COLUMNS, JUST_APPLIED, applied_card, recommendation_card
+from pages.advice.cards import COLUMNS, JUST_APPLIED, applied_card, group_card, recommendation_card
 from pages.jobs.canaries import canary_card
 
 if TYPE_CHECKING:
@@ -47,10 +48,14 @@ def ranked_list(console: Console) -> None:
     for done in ranking["applied"]:
         if done["job_id"] == just_applied:  # it stays in view, to offer Undo
             applied_card(console, done)
-    for row in rows if st.session_state.get("schedules_all") else rows[:FIRST_ROWS]:
-        recommendation_card(console, row, has_details=True)
-    if len(rows) > FIRST_ROWS:
-        st.toggle(f"Show all {len(rows)} recommendations", key="schedules_all")
+    entries = group_equal(rows)
+    for entry in entries if st.session_state.get("schedules_all") else entries[:FIRST_ROWS]:
+        if len(entry) > 1:
+            group_card(console, entry)
+        else:
+            recommendation_card(console, entry[0], has_details=True)
+    if len(entries) > FIRST_ROWS:
+        st.toggle(f"Show all {len(entries)} recommendations", key="schedules_all")
     is_crowded = jobs <= BALANCED_JOBS_MAX and _crowded_minute(console, namespace)
     if not (rows or is_crowded or ranking["trials"]):
         empty_state(

@@ -15,7 +15,7 @@ from typing import Final
 import pyarrow.parquet as pq
 import structlog
 
-from analytics.advice.advisor import RUNS_MAX
+from analytics.advice.advisor import RETRY_REACH_US, RUNS_MAX
 from analytics.advice.job_history import JobSettings
 from analytics.advice.limits import MIN_RUNS
 from analytics.advice.preview import DAYS
@@ -92,17 +92,21 @@ class Analyst:
         self._one_job_at_a_time = threading.Lock()
         self._rounds: dict[Visibility, _Round] = {}
 
-    def analysis(self, services: Services) -> Analysis | None:
+    def analysis(self, services: Services, only: Job | None = None) -> Analysis | None:
         """Return the latest analysis, or None if the first one is still running. Blocks.
 
         An outdated one is replaced in the background, and the caller waits if that is quick.
+        If the caller needs `only` one job, edits of the others do not make it outdated.
 
         Raises:
             WorkerFailed: the analysis failed.
         """
         job_changes, deadline = self._node.view.job_changes, time.monotonic() + WAIT_S
+        last = self._rounds.get(visibility_of(services.access))
+        if only and last and last.future.done() and last.best and last.best.is_current(only):
+            job_changes = last.job_changes
         while True:
-            latest = self._round(services)
+            latest = self._round(services, job_changes)
             is_quick = latest.previous is None or latest.previous.took_s < WAIT_S / 2
             if not wait([latest.future], deadline - time.monotonic() if is_quick else 0).done:
                 return latest.previous
@@ -119,7 +123,7 @@ class Analyst:
         is_due = latest is None or abs(services.clock.now_us() - latest.at_us) > HOUR_US
         is_automatic = is_due and services.config.analytics.enabled
         if is_automatic and count_runs(services.history) <= BACKGROUND_RUNS:
-            latest = self._round(services)
+            latest = self._round(services, self._node.view.job_changes)
         if latest is None:
             return None
         return latest.best if latest.future.done() else latest.previous
@@ -129,7 +133,7 @@ class Analyst:
         with self._one_job_at_a_time:
             return next(iter(_analyze(services, [job])), None)
 
-    def _round(self, services: Services) -> _Round:
+    def _round(self, services: Services, needed_changes: int) -> _Round:
         scope, now_us = visibility_of(services.access), services.clock.now_us()
         runs, job_changes = count_runs(services.history), self._node.view.job_changes
         with self._lock:
@@ -140,7 +144,7 @@ class Analyst:
                     latest.future.exception()
                     or abs(now_us - latest.at_us) > MAX_AGE_US
                     or abs(runs - latest.runs) > MAX_GROWTH * latest.runs
-                    or job_changes != latest.job_changes
+                    or latest.job_changes not in (job_changes, needed_changes)
                 )
             ):
                 previous = latest.best if latest else None
@@ -184,7 +188,7 @@ def _analyze(services: Services, jobs: Sequence[Job]) -> list[JobResult]:
             return [result async for batch in worker.request(request) for result in batch]
 
     only_id = jobs[0].id if len(jobs) == 1 else None
-    runs = advice_runs(services.history, now_us - HISTORY_US, most, only_id)
+    runs = advice_runs(services.history, now_us - HISTORY_US, most, only_id, RETRY_REACH_US)
     nice = 19 if len(runs) > BACKGROUND_RUNS else 0
     with tempfile.TemporaryDirectory(prefix="chronos-advice-") as folder:
         pq.write_table(runs, Path(folder, RUNS_FILE))

@@ -8,6 +8,7 @@ import msgspec
 
 from analytics.advice.job_history import JobSettings
 from engine.core.ids import JobId
+from engine.model.jobs.canary import TrialClaim
 
 RUNS_FILE: Final = "runs.parquet"
 
@@ -28,6 +29,8 @@ class MoveOption(msgspec.Struct, kw_only=True):
     old_times_s: list[int]
     new_times_s: list[int]
     backtest: dict[str, Any] | None
+    claim: TrialClaim
+    marks: list[dict[str, Any]]
 
 
 class JobResult(msgspec.Struct, kw_only=True):

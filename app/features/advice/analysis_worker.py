@@ -9,13 +9,16 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import numpy as np
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 import structlog
 
-from analytics.advice.advisor import Recommendation, advise_retries, recommend
+from analytics.advice.advisor import advise_retries, recommend
 from analytics.advice.job_history import JobHistory
+from analytics.advice.recommendation import Recommendation
+from analytics.advice.run_charts import claim_chart, limit_chart, move_marks
 from analytics.advice.slots import score_slots
 from analytics.models.runs import Runs, to_float_array
 from app.features.advice.analysis_messages import RUNS_FILE, AnalysisRequest, JobResult, MoveOption
@@ -62,12 +65,16 @@ def _result(
         moves=[
             MoveOption(
                 schedule=move.schedule,
-                title=move.summary,
+                title=move.summary
+                + f" {history.runs.timezone}" * move.summary.startswith("run at"),
                 old_times_s=list(move.times_s),
                 new_times_s=move.new_times_s,
                 backtest=asdict(move.backtest) if move.backtest else None,
+                claim=recommendation.claim.for_trial(move.shift_s),
+                marks=msgspec.to_builtins([*move_marks(history, move.times_s, move.shift_s)]),
             )
             for recommendation in found
+            if recommendation.claim
             for move in recommendation.moves
         ],
         slow_us=history.slow_us,
@@ -111,26 +118,42 @@ def _array(column: Any) -> np.ndarray:
 
 def _document(recommendation: Recommendation, request: AnalysisRequest) -> dict[str, Any]:
     """Return the part of a recommendation's API document that depends only on the runs."""
-    history, evidence, retry = recommendation.history, recommendation.evidence, recommendation.retry
-    job = history.job
+    history, claim, retry = recommendation.history, recommendation.claim, recommendation.retry
+    job, prediction, limit_us = history.job, recommendation.prediction, recommendation.limit_us
+    chart = claim_chart(claim) if claim else limit_chart(history, limit_us) if limit_us else None
     document: dict[str, Any] = {
         "runs": len(history.all_runs),
         "part": recommendation.part,
         "title": recommendation.title,
         "reason": recommendation.reason,
-        "gain": recommendation.gain._asdict(),
+        "gain": prediction.gain._asdict(),
+        "gain_range": [prediction.low._asdict(), prediction.high._asdict()],
+        "gain_period_s": prediction.period_s,
+        "urgent": recommendation.is_urgent,
+        "group": "" if recommendation.is_urgent else recommendation.group,
+        "chart": msgspec.to_builtins(chart),
         "change": recommendation.change,
         "evidence": None,
         "schedule": None,
         "retry": None,
     }
-    if evidence:
-        affected, others = evidence.groups
+    if claim:
+        affected, others = claim.evidence.groups
         document["evidence"] = {
-            "condition": evidence.condition,
+            "condition": claim.evidence.condition,
             "affected": affected._asdict(),
             "others": others._asdict(),
-            "sql": evidence.sql,
+            "sql": claim.evidence.sql,
+            "effects": [
+                {
+                    "measure": measure,
+                    "value": float(value),
+                    "low": float(low),
+                    "high": float(high),
+                    "episodes": episodes,
+                }
+                for measure, value, low, high, episodes, _ in claim.effects
+            ],
         }
     if recommendation.moves:
         slots = score_slots(history.runs, hourly_load(request.starts, job.timing.timezone))

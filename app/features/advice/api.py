@@ -49,7 +49,6 @@ from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339
-from engine.core.extras import missing_extra
 from engine.history.queries.job_patterns import hourly_starts
 from engine.model.jobs.canary import ADVICE_PREFIX
 from engine.model.jobs.document import job_document
@@ -145,7 +144,7 @@ async def apply_recommendations(
     job = find_job(services, ref)
     if (earlier := services.gate.proposer.earlier_result(key)) is not None:
         return answer(_applied_advice(services, job, earlier.value))
-    advice = await run_in_threadpool(advice_for, services, job)
+    advice = await run_in_threadpool(advice_for, services, job, part)
     rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
     if not rows:
         runs = await run_in_threadpool(scheduled_runs, services, job)
@@ -160,7 +159,7 @@ async def apply_recommendations(
         actor=actor_of(request),
         request_id=key,
         if_version=job.version if if_version is None else if_version,
-        comment=version_comment(ADVICE_PREFIX, texts, [row["gain"] for row in rows]),
+        comment=version_comment(ADVICE_PREFIX, texts, rows),
         is_move=True,
     )
     return answer(_applied_advice(services, changed, changed.version))
@@ -221,8 +220,6 @@ def _document(services: Services, job: Job) -> Recommendations:
         insights.append(f"Retries: {retry['reason']}.")
     if advice.result and advice.result.has_failed:
         insights.append(f"Recommendations may be missing: {FAILED}.")
-    if hint := missing_extra("analytics"):
-        insights.append(f"Conflicts with other jobs were not examined: {hint}.")
     return {
         "job_id": job.id,
         "version": job.version,
@@ -266,12 +263,14 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
     if row := advice.find("schedule"):
         return _describe(row)
     hours = set(hours_of_day(runs).tolist())
+    ending = last_trial(services, job, within=2)
     reasons = {
         f"not enough data: {len(runs)} runs, and {MIN_HISTORY} are needed": len(runs) < MIN_HISTORY,
         FAILED: advice.result and advice.result.has_failed,
         STILL_RUNNING: not advice.is_complete,
         "a canary or trial is in progress": services.view.canary(job.id),
         "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
+        f"its trial has ended: {ending}": ending,
         "its duration, dependencies, calendar or deadlines rule out every better time": (
             advice.result and advice.result.moves
         ),

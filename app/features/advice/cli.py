@@ -14,6 +14,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
+from app.client.recommendations import group_equal
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -85,7 +86,8 @@ def _advice_lines(result: types.Recommendations) -> list[str]:
     lines = [
         f"schedule:   {result['schedule']} ({result['timezone']}), {result['runs']} runs",
         f"suggested:  {suggested}: {result['why']}",
-        f"confidence: {result['confidence']:.2f}",
+        f"confidence: {result['confidence']:.2f}"
+        + ("" if result["backtest"] and result["backtest"]["judged"] else " in the best hour"),
         f"retries:    {result['retry']['why']}",
     ]
     if (test := result["backtest"]) and test["judged"]:
@@ -109,19 +111,26 @@ def _recommendation_lines(row: types.RankedRecommendation) -> Iterator[str]:
     yield f"{job}, {row['part']}: {row['title']}" + (" (dismissed)" if row["dismissed"] else "")
     yield f"  {row['reason']}"
     if any(row["gain"].values()):
-        yield f"  predicted: {describe_gain(row['gain'])}"
+        yield f"  predicted: {describe_gain(row)}"
     if row["managed_in_git"] and row["change"]:
         yield f"  patch for its file in Git: {json.dumps(row['change'])}"
     elif row["schedule"] and row["schedule"]["needs_trial"]:
         yield f"  try it with: chronosctl insight recommend try {job}"
 
 
+def _entry_lines(entry: list[types.RankedRecommendation]) -> list[str]:
+    if len(entry) == 1:
+        return list(_recommendation_lines(entry[0]))
+    jobs = ", ".join(f"{row['namespace']}/{row['job_name']}" for row in entry)
+    return [f"{len(entry)} jobs, {entry[0]['part']}: {entry[0]['group']}", f"  {jobs}"]
+
+
 def _applied_lines(row: types.AppliedRecommendation) -> Iterator[str]:
     yield f"{row['namespace']}/{row['job_name']}, applied: {row['reason']}"
-    if predicted := row["predicted_gain"]:
-        yield f"  predicted: {describe_gain(predicted)}"
-    measured = row["measured_gain"]
-    yield f"  measured:  {describe_gain(measured) if measured else 'not enough runs yet'}"
+    if row["predicted_gain"]:
+        yield f"  predicted: {describe_gain(row, 'predicted_gain')}"
+    measured = row["measured_gain"] and describe_gain(row, "measured_gain")
+    yield f"  measured:  {measured or 'not enough runs yet'}"
 
 
 @list_command(name="{namespace}/{job_name}")
@@ -130,7 +139,7 @@ def list_all(listing: Listing, namespace: JobsInNamespace = None) -> None:
     ranking = listing.client.list_recommendations(namespace=namespace, all_parts=True)
 
     def table(recommendations: list[Any]) -> list[str]:
-        lines = [line for row in recommendations for line in _recommendation_lines(row)]
+        lines = [line for entry in group_equal(recommendations) for line in _entry_lines(entry)]
         lines += [line for row in ranking["applied"] for line in _applied_lines(row)]
         return lines or [f"no recommendations for {ranking['analyzed']} analyzed jobs"]
 

@@ -14,7 +14,11 @@ from msgspec import structs
 from analytics.advice.gains import MONTH_US, Gain, measured_gain, months
 from analytics.advice.job_history import DAY_S, JobHistory
 from app.features.advice.analysis import scheduled_runs, settings_of
-from app.features.advice.schemas import AppliedRecommendation, RecommendationGain
+from app.features.advice.schemas import (
+    AppliedRecommendation,
+    RankedRecommendation,
+    RecommendationGain,
+)
 from app.node.services import Services
 from engine.core.clock import DAY_US, SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
@@ -31,16 +35,25 @@ APPLIED_MAX: Final = 25
 MIN_RUNS: Final = 3
 """The runs on each side of a change from which its gain is measured."""
 BASELINE_US: Final = 90 * DAY_US
-_PREDICTION: Final = " (predicted saving in 30 days: {} failed runs, {} ms, {} retries)"
-_PREDICTED: Final = re.compile(re.escape(_PREDICTION).replace(r"\{\}", r"(-?\d+)") + "$")
+_PREDICTION: Final = " (predicted saving in {}: {} failed runs, {} ms, {} retries)"
+_PREDICTED: Final = re.compile(
+    re.escape(_PREDICTION).replace(r"\{\}", r"(?:30 days|(\d+) s)", 1).replace(r"\{\}", r"(-?\d+)")
+    + "$"
+)
 
 
 def version_comment(
-    prefix: str, reasons: Sequence[str], gains: Sequence[RecommendationGain]
+    prefix: str, reasons: Sequence[str], rows: Sequence[RankedRecommendation]
 ) -> str:
     """Return the comment of a job version, which ends with the gain that is predicted for it."""
-    total = map(sum, zip(*(Gain(**gain) for gain in gains), strict=True))
-    return prefix + "; ".join(filter(None, reasons)) + (_PREDICTION.format(*total) if gains else "")
+    total = map(sum, zip(*(Gain(**row["gain"]) for row in rows), strict=True))
+    period_s = min((row["gain_period_s"] for row in rows), default=0)
+    period = "30 days" if period_s == 30 * DAY_S else f"{period_s} s"
+    return (
+        prefix
+        + "; ".join(filter(None, reasons))
+        + (_PREDICTION.format(period, *total) if rows else "")
+    )
 
 
 def applied(
@@ -58,10 +71,10 @@ def applied(
     return list(islice(current, APPLIED_MAX))
 
 
-def last_trial(services: Services, job: Job) -> str:
-    """Return how a job's latest trial ended, or "" if none has."""
+def last_trial(services: Services, job: Job, within: int | None = None) -> str:
+    """Return how a job's latest trial ended, or "" if none has `within` its newest versions."""
     ending = ""
-    for version in services.queries.versions(job.id):
+    for version in services.queries.versions(job.id)[:within]:
         if version["comment"].startswith(TRIAL_PREFIX):
             return ending.removeprefix(ADVICE_PREFIX)
         ending = version["comment"]
@@ -77,7 +90,8 @@ def _outcome(services: Services, job: Job, version: CommentedVersion) -> Applied
     reasons = dict.fromkeys([first["comment"].removeprefix(began), version.comment])
     texts = (_PREDICTED.sub("", text).removeprefix(ADVICE_PREFIX) for text in reasons)
     since_us = from_datetime(datetime.fromisoformat(first["created_at"]))
-    gain, runs = _measure(services, job, previous["config"], since_us)
+    period_s = int((prediction and prediction[1]) or 30 * DAY_S)
+    gain, runs = _measure(services, job, previous["config"], since_us, period_s)
     return {
         "job_id": job.id,
         "job_name": job.name,
@@ -87,14 +101,17 @@ def _outcome(services: Services, job: Job, version: CommentedVersion) -> Applied
         "at": rfc3339(version.at_us),
         "by": first["created_by"],
         "reason": "; ".join(dict.fromkeys(texts)),
-        "predicted_gain": _document(Gain(*map(int, prediction.groups()))) if prediction else None,
+        "predicted_gain": _document(Gain(*map(int, prediction.groups()[1:])))
+        if prediction
+        else None,
         "measured_gain": _document(gain) if gain else None,
         "measured_runs": runs,
+        "gain_period_s": period_s,
     }
 
 
 def _measure(
-    services: Services, job: Job, previous: Document, since_us: Instant
+    services: Services, job: Job, previous: Document, since_us: Instant, period_s: int
 ) -> tuple[Gain | None, int]:
     """Return the gain of a change, and the runs since it. A move compares the runs that moved."""
     runs = scheduled_runs(services, job)
@@ -118,7 +135,7 @@ def _measure(
     count = int(np.count_nonzero(after))
     if min(count, int(before.sum())) < MIN_RUNS:
         return None, count
-    return measured_gain(runs, before, after, runs_a_month), count
+    return measured_gain(runs, before, after, runs_a_month * period_s / (30 * DAY_S)), count
 
 
 def _document(gain: Gain) -> RecommendationGain:

@@ -72,17 +72,17 @@ def rank(
         for document in result.documents
         if all_parts or document["part"] in RELEASED_PARTS
     ]
-    found.sort(key=lambda entry: Gain(**entry[2]["gain"]), reverse=True)
+    found.sort(key=lambda entry: (entry[2]["urgent"], Gain(**entry[2]["gain"])), reverse=True)
     current = (_current(services, *entry) for entry in found)
     rows = (row for row in current if row and not row["dismissed"])
     failed = [f"{job.namespace}/{job.name}" for job, result in jobs if result.has_failed]
     return Ranking(list(islice(rows, LISTED_MAX)), len(jobs), next(rows, None) is not None, failed)
 
 
-def advice_for(services: Services, job: Job) -> JobAdvice:
-    """Return one job's recommendations. Blocks."""
+def advice_for(services: Services, job: Job, part: str = "all") -> JobAdvice:
+    """Return one job's recommendations, which are up to date at least for `part`. Blocks."""
     analyst = services.context.get(Analyst)
-    analysis = analyst.analysis(services)
+    analysis = analyst.analysis(services, job if part in ("retry", "timeout") else None)
     if analysis and analysis.is_current(job):
         result, is_complete = analysis.results.get(job.id), True
     else:
@@ -139,6 +139,9 @@ def _current(
         if (move := next(allowed_moves(services, job, result), None)) is None:
             return None
         row |= {"title": move.title, "change": {"schedule": move.schedule}}
+        row["chart"] = row["chart"] | {
+            "annotations": [*row["chart"].get("annotations", ()), *move.marks]
+        }
         row["schedule"] = document["schedule"] | {
             "current": job.spec.schedule,
             "suggested": move.schedule,

@@ -22,7 +22,7 @@ from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.canary import CanaryRule, TimeTrial
+from engine.model.jobs.canary import CanaryRule, TimeTrial, TrialClaim
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
 from engine.model.kinds.rule import is_within, span_of
@@ -65,7 +65,7 @@ async def start_trial(
     job = find_job(services, ref)
     if services.gate.proposer.earlier_result(key) is not None:
         return answer(job_model(services, job), 201)
-    schedule, move, comment = await run_in_threadpool(_plan, services, job, schedule, hours)
+    schedule, move, comment, claim = await run_in_threadpool(_plan, services, job, schedule, hours)
     trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.old) or DAY_US)
     changed = await services.gate.jobs.update(
         job.id,
@@ -75,14 +75,21 @@ async def start_trial(
         if_version=job.version if if_version is None else if_version,
         comment=comment,
         said={"schedule": schedule},
-        canary=CanaryRule(steps=(50,), good_runs=runs, trial=trial),
+        canary=CanaryRule(
+            steps=(50,),
+            good_runs=runs,
+            trial=trial,
+            claim=claim if services.gate.level.rules.has_trial_claims else None,
+        ),
         is_move=True,
     )
     return answer(job_model(services, changed), 201)
 
 
-def _plan(services: Services, job: Job, schedule: str, hours: str) -> tuple[str, Move, str]:
-    """Return the schedule to try, the move to it, and the comment of the trial's version."""
+def _plan(
+    services: Services, job: Job, schedule: str, hours: str
+) -> tuple[str, Move, str, TrialClaim | None]:
+    """Return the schedule to try, the move to it, the version's comment and the claim to test."""
     if reason := _why_no_trial(services, job):
         raise Refusal("CONFLICT", f"{job.name} cannot have a trial: {reason}")
     try:
@@ -92,9 +99,9 @@ def _plan(services: Services, job: Job, schedule: str, hours: str) -> tuple[str,
     advice, now_us = advice_for(services, job), services.clock.now_us()
     row, result = advice.find("schedule"), advice.result
     moves = list(allowed_moves(services, job, result)) if row and result else []
-    titles = {move.schedule: move.title for move in moves}
+    options = {move.schedule: move for move in moves}
     zone = find_zone(job.spec.timezone)
-    for text in [schedule] if schedule else titles:
+    for text in [schedule] if schedule else options:
         spec = structs.replace(job.spec, schedule=text)
         slow_us = result.slow_us if result else 0
         if obstacle := move_obstacle(services.context.view, job, spec, slow_us, now_us):
@@ -104,9 +111,15 @@ def _plan(services: Services, job: Job, schedule: str, hours: str) -> tuple[str,
         moved = [new for old, new in move.pairs(now_us) or () if new != old]
         times = [at + delay_us for at in moved for delay_us in (0, start_delay_us(spec))]
         if all(is_within(wall_at(zone, at) // MINUTE_US % (24 * 60), span) for at in times):
-            gains = [row["gain"]] if row and text in titles else []
-            return text, move, version_comment(TRIAL_PREFIX, [titles.get(text, text)], gains)
-    if schedule or titles:
+            if row and (option := options.get(text)):
+                return (
+                    text,
+                    move,
+                    version_comment(TRIAL_PREFIX, [option.title], [row]),
+                    option.claim,
+                )
+            return text, move, TRIAL_PREFIX + text, None
+    if schedule or options:
         raise invalid("hours", f"no time to try is within {hours}", "allow other hours")
     raise invalid("schedule", "no other time is recommended for this job", "give a schedule to try")
 

@@ -215,6 +215,7 @@ class AppliedRecommendation(TypedDict):
     measured_gain: RecommendationGain | None
     """The real gain, once there are three runs before and after the change."""
     measured_runs: int
+    gain_period_s: int
 
 
 class ApplyRequest(TypedDict):
@@ -1786,6 +1787,17 @@ class CheckedSchedule(TypedDict):
     valid: bool
     explanation: str
     preview: Preview | None
+
+
+class ClaimedEffect(TypedDict):
+    """A ratio of durations or a difference of failure rates, with its 95% range."""
+
+    measure: Literal["duration", "failures"]
+    value: float
+    low: float
+    high: float
+    episodes: int
+    """The number of separate occasions on which it was seen. One outage counts once."""
 
 
 class ClockChange(TypedDict):
@@ -7184,12 +7196,23 @@ class RankedRecommendation(TypedDict):
     dismissed: bool
     evidence: RecommendationEvidence | None
     gain: RecommendationGain
+    gain_range: list[RecommendationGain]
+    """The two ends of the gain's 95% range."""
+    gain_period_s: int
+    urgent: bool
+    """Whether the job is failing now, and the change would prevent failures."""
+    group: str
+    """If not empty, recommendations with the same value are the same advice for different jobs."""
+    chart: dict[str, Any] | None
+    """The runs behind the recommendation, as a chart of a report."""
     schedule: RecommendedSchedule | None
     retry: RecommendedRetries | None
 
 
 class RankedRecommendations(TypedDict):
-    """Recommendations across jobs, ranked by the failed runs, then the time and retries saved."""
+    """Recommendations across jobs: urgent ones, then by the failed runs, time and retries
+    saved.
+    """
 
     recommendations: list[RankedRecommendation]
     analyzed: int
@@ -7376,13 +7399,15 @@ class RecommendationEvidence(TypedDict):
     affected: RunGroup
     others: RunGroup
     sql: str
+    effects: list[ClaimedEffect]
 
 
 class RecommendationGain(TypedDict):
     """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
 
     `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
-    negative value is a cost of the change.
+    negative value is a cost of the change. With about a week of history or less, the period is the
+    shorter `gain_period_s`.
     """
 
     failures: int

@@ -41,9 +41,14 @@ class ImportedVersion(NamedTuple):
     is_import: bool
 
 
-def advice_runs(history: Readable, since_us: Instant, most: int, job_id: str | None) -> pa.Table:
-    """Return the latest `most` runs of one job or of each, sorted by job and fire time."""
-    values = {"since": since_us, "most": most, "job_id": job_id}
+def advice_runs(
+    history: Readable, since_us: Instant, most: int, job_id: str | None, reach_us: int
+) -> pa.Table:
+    """Return the latest `most` runs of one job or of each, sorted by job and fire time.
+
+    A run `is_repaired` if a successful rerun started within `reach_us` of its end.
+    """
+    values = {"since": since_us, "most": most, "job_id": job_id, "reach": reach_us}
     with history.cursor() as db:
         return db.sql(sql("advice_runs"), params=values).to_arrow_table()
 

@@ -1,8 +1,9 @@
 -- The latest $most runs since $since that succeeded or failed, of $job_id or else of each job.
--- `analytics/advice/evidence.py` selects the same runs for users.
+-- `analytics/advice/claims.py` selects the same runs for users.
 WITH repaired AS (
-    SELECT DISTINCT replay_of AS id, job_version FROM {all_runs}
+    SELECT replay_of AS id, job_version, epoch_us(min(started_at)) AS rerun_us FROM {all_runs}
     WHERE replay_of <> '' AND is_success
+    GROUP BY 1, 2
 ),
 recent AS (
     SELECT
@@ -22,6 +23,6 @@ recent AS (
         AND started_at IS NOT NULL AND id NOT IN (SELECT execution_id FROM injections)
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
 )
-SELECT recent.* EXCLUDE (id), repaired.id IS NOT NULL AS is_repaired
+SELECT recent.* EXCLUDE (id), coalesce(rerun_us - started_us - 1000 * duration_ms <= $reach, false) AS is_repaired
 FROM recent LEFT JOIN repaired USING (id, job_version)
 ORDER BY job_id, at_us

@@ -47,7 +47,7 @@ def test_a_nightly_job_is_moved_away_from_the_job_that_slows_it():
     assert found.reason.startswith("it takes 3.")
     assert found.reason.endswith(f"as long when reindex is running, on {BUSY.sum()} of 90 runs")
     assert (found.title, found.moves[0].backtest) == ("run at 03:00 instead of 02:00", None)
-    assert found.gain.time_ms == pytest.approx(BUSY.sum() / 3 * 21 * 60_000, rel=0.1)
+    assert found.prediction.gain.time_ms == pytest.approx(BUSY.sum() / 3 * 21 * 60_000, rel=0.1)
 
 
 @pytest.mark.parametrize("late_s", [-2, 35 * 60])
@@ -69,6 +69,30 @@ def test_a_shared_weekday_is_no_evidence_between_jobs_of_different_targets():
     weekly = history_of("weekly", "0 2 * * 1", runs_at([2], days=NIGHTS[mondays]), target="db")
     assert advice(history_of("backup", "0 2 * * *", runs, target="api"), weekly) == {}
     assert "backup" in advice(history_of("backup", "0 2 * * *", runs, target="db"), weekly)
+
+
+@pytest.mark.parametrize(("added", "minutes"), [(112, 1 / 3), (112, 40), (7, 40), (0, 1 / 3)])
+def test_a_weekly_job_is_not_blamed_for_mondays_that_are_slow_anyway(added, minutes):
+    days = np.arange(200)
+    runs = runs_at([2], np.where(days % 7, 10, 30)[:, None], days=days)
+    weekly = history_of(
+        "weekly", "0 2 * * 1", runs_at([2], minutes, days=days[added::7]), target="db"
+    )
+    assert advice(history_of("load", "0 2 * * *", runs, target="db"), weekly) == {}
+
+
+def test_a_job_that_began_to_time_out_is_urgent():
+    is_cut = (NIGHTS >= 84)[:, None]
+    runs = runs_at([2], np.where(is_cut, 20, 10), is_cut)
+    job = history_of("a", "0 2 * * *", runs, timeout_us=15 * MINUTE_US, timeout_us_max=DAY_US)
+    found = advice(job, part="timeout")["a"]
+    assert (found.title, found.is_urgent) == ("raise the timeout to 30m", True)
+
+
+def test_failures_within_minutes_of_each_other_are_one_outage():
+    runs = make_runs(START + NIGHTS * 5_000_000, np.ones(90), NIGHTS % 15 == 1)
+    job = history_of("a", "*/5 * * * * *", runs, retry_policy=RetryPolicy(max_attempts=1))
+    assert not advice(replace(job, is_repaired=runs.failed), part="retry")
 
 
 def test_a_conflict_that_is_over_gets_no_advice():
@@ -108,7 +132,7 @@ def test_a_job_returns_to_the_hour_at_which_it_never_failed():
     found = advice(history_of("moved", "0 2 * * *", runs))["moved"]
     assert found.change == {"schedule": "0 5 * * *"}
     assert found.moves[0].backtest.holds
-    assert found.gain.failures == pytest.approx(15, abs=3)
+    assert found.prediction.gain.failures == pytest.approx(15, abs=3)
     assert advice(history_of("moved", "0 5 * * *", runs)) == {}
 
 
@@ -216,15 +240,13 @@ def test_demo_weekend_pattern_is_reported():
     assert "0.33 times as long as on working days (624 runs)" in insight
 
 
-@pytest.mark.parametrize(("first", "text"), [(0, "was worse"), (90, "is worse")])
-def test_a_bad_hour_is_reported_with_its_dates(first, text):
+@pytest.mark.parametrize("first", [0, 90])
+def test_a_bad_hour_is_reported_only_while_it_lasts(first):
     days = np.arange(180)
     is_slow = ((days >= first) & (days < first + 90))[:, None] & (np.arange(24) == 14)
     runs = runs_at(np.arange(24), np.where(is_slow, 3, 1), days=days)
-    (insight,) = (line for line in hour_insights(runs, score_slots(runs)) if "14:00" in line)
-    assert insight.startswith(
-        f"14:00 {text} than the other hours {'since' if first else 'until'} 2"
-    )
+    current = "14:00 is worse than the other hours (180 runs)."
+    assert hour_insights(runs, score_slots(runs)) == [current if first else NO_HOUR_STANDS_OUT]
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from analytics.advice.gains import Gain, retry_gain
+from analytics.advice.gains import Gain, predict_recurring, retry_gain
 from analytics.advice.retry import suggest_retry
 from analytics.models.runs import Runs
 from engine.core.clock import HOUR_US
@@ -30,4 +30,11 @@ def test_retry_gain_counts_retries_or_failures(failing_every: int, gain: Gain) -
     if gain.failures:  # many runs also recover at the second attempt
         runs = replace(runs, attempts=np.where(HOURS % 4 == 1, 2, runs.attempts))
     policy = RetryPolicy(max_attempts=3)
-    assert retry_gain(runs, policy, suggest_retry(runs, policy)) == gain
+    saved = retry_gain(policy, suggest_retry(runs, policy))
+    assert predict_recurring(runs, saved, 100).gain == gain
+
+
+def test_minutes_are_not_extrapolated_to_a_month() -> None:
+    runs = Runs.of_values(np.arange(61) * 5_000_000, np.ones(61))
+    gain, low, high, period_s = predict_recurring(runs, Gain(failures=6), 3)
+    assert (low.failures, gain.failures, high.failures, period_s) == (5, 24, 69, 1200)

@@ -11,6 +11,8 @@ import httpx
 import numpy as np
 import pytest
 
+from app.client.recommendations import group_equal
+from app.features.advice.analysis import Analyst
 from app.features.canaries.controller import CanaryController
 from engine.core.clock import DAY_US, HOUR_US, rfc3339
 from engine.model.runs.execution import AttemptOutcome
@@ -64,6 +66,22 @@ class Nights:
             door.finish(run, outcome, took_us=took_us)
             await self.evaluate()
         self.clock.pass_(max(0, until - self.clock.now_us()))
+
+    async def run_beside_reindex(self, days, minutes_at, every=3):
+        """Let `backup` run for some days. `minutes_at` applies on those on which `reindex` runs."""
+        for _ in range(days):
+            day = self.clock.now_us() // DAY_US + 1
+            await self.run_for(24, {} if day % every else minutes_at)
+            if not day % every:
+                start, end = (rfc3339(day * DAY_US + at * MINUTE_US) for at in (110, 150))
+                run = {
+                    "job_name": "reindex",
+                    "status": "success",
+                    "started_at": start,
+                    "completed_at": end,
+                }
+                body = {"label": f"day-{day}", "executions": [run]}
+                assert (await self.client.post("/api/v1/history/import", json=body)).is_success
 
     async def evaluate(self):
         door = self.door
@@ -128,14 +146,47 @@ async def test_a_better_time_is_kept_measured_and_undone(nights, hours, hour):
 
 @pytest.mark.parametrize(
     ("minutes_at", "failing", "days", "ending"),
-    [({}, (3,), 7, "is worse"), ({3: 30}, (), 7, "is worse"), ({}, (), 18, "is no better")],
+    [({}, (3,), 7, "is worse"), ({3: 30}, (), 7, "is worse")],
 )
-async def test_a_time_that_is_no_better_is_undone(nights, minutes_at, failing, days, ending):
+async def test_a_time_that_is_worse_is_undone(nights, minutes_at, failing, days, ending):
     await nights.call("POST", f"{ADVICE}/trial", None, 201)
     await nights.run_for(days * 24, minutes_at, failing)
     advice = await nights.call("GET", ADVICE)
     assert (advice["schedule"], nights.hours()[-1]) == ("0 2 * * *", 2)
     assert f"the new time {ending}" in advice["last_trial"]
+
+
+@pytest.mark.parametrize(
+    ("minutes_at", "ending"), [({2: 30}, "kept after a trial"), ({2: 15, 3: 15}, "no better")]
+)
+async def test_a_trial_is_judged_on_the_nights_of_the_conflict(nights, minutes_at, ending):
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_beside_reindex(18, minutes_at)
+    assert "cannot tell yet" in (await nights.call("GET", f"{JOB}/canary"))["summary"]
+    await nights.run_beside_reindex(24, minutes_at)
+    advice = await nights.call("GET", ADVICE)
+    assert ending in advice["last_trial"]
+    assert "with the other job running at the old time" in advice["last_trial"]
+
+
+async def test_a_trials_result_is_why_no_time_is_recommended(nights):
+    await nights.create("report", "0 4 * * *", dependencies=["backup"])
+    await nights.create("early", "59 1 * * *", dependencies=["backup"])
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_beside_reindex(18, {2: 30, 3: 30}, every=1)
+    assert "the new time is no better" in (await nights.call("GET", ADVICE))["why"]
+
+
+@pytest.mark.parametrize(("minutes", "is_advised"), [(5, True), (300, False)])
+async def test_a_rerun_counts_only_if_a_retry_could_come_that_late(nights, minutes, is_advised):
+    for _ in range(3):
+        await nights.run_for(14.2 + minutes / 60, {}, failing_hours=(2,))
+        failed = (await nights.call("GET", f"{JOB}/executions"))["executions"][0]
+        rerun = await nights.client.post(f"/api/v1/executions/{failed['id']}/replay")
+        nights.door.begin(run := rerun.json()["data"]["replay_execution_id"])
+        nights.door.finish(run)
+        await nights.run_for(33.8 - minutes / 60, {})
+    assert bool((await nights.call("GET", ADVICE))["retry"]["suggested"]) == is_advised
 
 
 @pytest.mark.parametrize("action", ["promote", "rollback"])
@@ -211,6 +262,11 @@ async def test_the_claim_the_chart_and_the_query_describe_the_same_runs(nights):
     )
     rows = (await nights.call("POST", "/api/v1/sql", {"sql": sql}))["rows"]
     assert rows == [list(evidence[group].values()) for group in ("affected", "others")]
+    assert [sum(dots["counts"]) for dots in row["chart"]["dots"]] == [count for count, *_ in rows]
+    marks = {mark["text"]: mark["start"][11:16] for mark in row["chart"]["annotations"]}
+    assert marks == {"reindex": "01:50", "current time": "02:00", "proposed time": "03:00"}
+    low, high = (end["time_ms"] for end in row["gain_range"])
+    assert low < row["gain"]["time_ms"] < high
 
 
 async def test_a_dismissed_recommendation_is_hidden_until_it_is_restored(nights):
@@ -220,6 +276,20 @@ async def test_a_dismissed_recommendation_is_hidden_until_it_is_restored(nights)
     assert "dismissed" in (await nights.call("POST", f"{ADVICE}/apply", None, 409))["message"]
     await nights.call("POST", f"{ADVICE}/dismiss?part=schedule&undo=true")
     assert (await nights.call("GET", ADVICE))["suggested_schedule"] == "0 3 * * *"
+
+
+async def test_equal_advice_is_one_entry_and_is_applied_without_another_analysis(nights):
+    for name in ("backup", "reindex"):
+        await nights.call("PATCH", f"/api/v1/jobs/default/{name}", {"timeout": "20h"})
+    ranking = await nights.call("GET", "/api/v1/recommendations?all_parts=true")
+    _, (first, second) = group_equal(ranking["recommendations"])
+    rounds = nights.door.context.get(Analyst)._rounds
+    before = dict(rounds)
+    for row in (first, second):
+        await nights.call(
+            "POST", f"/api/v1/jobs/{row['job_id']}/recommendations/apply?part=timeout"
+        )
+    assert rounds == before
 
 
 async def test_a_timeout_is_listed_and_applied_only_on_request(nights):
