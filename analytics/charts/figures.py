@@ -12,17 +12,11 @@ from analytics.charts.parts import (
     LEGEND,
     Figure,
     Json,
-    category_figure,
     count_axis,
     escape_for_plotly,
     layout,
 )
-from analytics.charts.units import (
-    milliseconds,
-)
 
-BEST_SHOWN: Final = 3
-"""Number of hours that are highlighted as the best."""
 _COMPARISON_COLORS: Final = {"current": GREY, "suggested": ACCENT}
 
 
@@ -80,47 +74,6 @@ def _batch_row_name(job: Json) -> str:
     count = f"{drawn} of {fires}" if 0 < drawn < fires else f"{fires}"
     runs = f", {count} runs" if fires > 1 else ""
     return escape_for_plotly(f"{job['job_name']} ({job['namespace']}{runs})")
-
-
-def slots(advice: Json) -> Figure:
-    """Build a bar chart of a job's score by hour of the day, with the best three in green."""
-    ranked = advice["optimal_time_slots"]
-    best = ranked[:BEST_SHOWN] if advice["confidence"] else []
-    hours = sorted(ranked, key=lambda slot: slot["hour"])
-    colors = [STATUS_COLOR["success"] if slot in best else GREY for slot in hours]
-    bars = {
-        "type": "bar",
-        "x": [f"{slot['hour']:02}" for slot in hours],
-        "y": [slot["score"] for slot in hours],
-        "marker": {"color": colors},
-        "text": [_slot_hover_text(slot) for slot in hours],
-        "textposition": "none",
-        "hovertemplate": "%{text}<extra></extra>",
-    }
-    figure = category_figure([bars], height=240)
-    figure["layout"]["yaxis"] |= {"range": [0, 1], "title": {"text": "score"}}
-    return figure
-
-
-def _slot_hover_text(slot: Json) -> str:
-    return (
-        f"score {slot['score']:.2f}, {slot['runs']:,} runs<br>{slot['success_rate']:.1%} succeeded"
-        f"<br>takes {milliseconds(slot['duration_ms'])}, {milliseconds(slot['lateness_ms'])} late"
-    )
-
-
-def what_if(preview: Json) -> Figure:
-    """Build a chart of 30 days of fire times by hour, for the current and suggested schedule."""
-    hours = [f"{hour:02}" for hour in range(24)]
-    counts = {"current": preview["today"]["by_hour"], "suggested": preview["suggested"]["by_hour"]}
-    bars = [
-        {"type": "bar", "name": name, "x": hours, "y": counts[name], "marker": {"color": color}}
-        for name, color in _COMPARISON_COLORS.items()
-    ]
-    figure = category_figure(bars, height=200)
-    most = max(map(max, counts.values()))
-    figure["layout"]["yaxis"] |= count_axis(most) | {"title": {"text": "fires"}}
-    return figure
 
 
 def herd(plan: Json) -> Figure:

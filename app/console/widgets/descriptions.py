@@ -67,32 +67,6 @@ def _value(value: float, unit: str) -> str:
     return f"{value:,.2f}" if value % 1 else f"{value:,.0f}"
 
 
-def slots(analysis: Mapping[str, Any]) -> str:
-    """Describe the chart of a job's score by hour of day.
-
-    `optimal_time_slots` lists the best hour first.
-    """
-    ranked = analysis["optimal_time_slots"]
-    best, worst = ranked[0], ranked[-1]
-    return (
-        f"Score of {counted(len(ranked), 'hour')} of the day in {analysis['timezone']}: best "
-        f"{best['hour']:02}:00 with {best['score']:.2f}, worst {worst['hour']:02}:00 with "
-        f"{worst['score']:.2f}"
-    )
-
-
-def what_if(comparison: Mapping[str, Any]) -> str:
-    """Describe the chart of runs per hour of day, with the current and suggested schedules."""
-    today, after = comparison["today"], comparison["suggested"]
-    moved = [
-        f"{hour:02}:00 {before} to {then}"
-        for hour, (before, then) in enumerate(zip(today["by_hour"], after["by_hour"], strict=True))
-        if before != then
-    ]
-    changes = f"; changed at {', '.join(moved)}" if moved else ""
-    return f"Fires by hour, {today['fires']} now and {after['fires']} as suggested{changes}"
-
-
 def herd(plan: Mapping[str, Any]) -> str:
     """Describe the chart of job starts per minute of the day, before and after rebalancing."""
     (peak_minute, most), (then, fewer) = (

@@ -41,31 +41,6 @@ def test_duration_is_formatted_in_a_suitable_unit(nanoseconds: float, text: str)
     assert units.duration(nanoseconds) == text
 
 
-def test_best_hours_are_highlighted() -> None:
-    numbers = {"success_rate": 1.0, "duration_ms": 900.0, "lateness_ms": None, "runs": 12}
-    ranked = [{"hour": hour, "score": 0.9 - hour / 100, **numbers} for hour in (5, 4, 3, 2, 1)]
-    advice = {"optimal_time_slots": ranked, "confidence": 0.8}
-    figure = figures.slots(advice)
-    go.Figure(figure)
-    (bars,) = figure["data"]
-    green = [
-        x for x, color in zip(bars["x"], bars["marker"]["color"], strict=True) if color == "#1FA971"
-    ]
-    assert (bars["x"], green) == (["01", "02", "03", "04", "05"], ["03", "04", "05"])
-    unsure = figures.slots({**advice, "confidence": 0.0})
-    assert len(set(unsure["data"][0]["marker"]["color"])) == 1
-
-
-def test_suggested_schedule_is_drawn_beside_the_current_one() -> None:
-    sides = {"today": {"by_hour": [30] + [0] * 23}, "suggested": {"by_hour": [0, 30] + [0] * 22}}
-    figure = figures.what_if(sides)
-    go.Figure(figure)
-    assert [(trace["name"], trace["y"][:2]) for trace in figure["data"]] == [
-        ("current", [30, 0]),
-        ("suggested", [0, 30]),
-    ]
-
-
 def test_crowded_minutes_are_drawn_at_their_time_of_day() -> None:
     crowded = {"per_minute": [0] * 90 + [7] + [0] * 1349, "starts": 7}
     plan = {"day": "2026-12-18T00:00:00Z", "before": crowded, "after": crowded}

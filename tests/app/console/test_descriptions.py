@@ -28,16 +28,7 @@ def test_report_chart_description_covers_each_series() -> None:
     assert descriptions.report_chart(empty).endswith("nothing")
 
 
-def test_advice_descriptions_have_the_best_and_worst_values() -> None:
-    ranked = [{"hour": 5, "score": 0.9}, {"hour": 14, "score": 0.4}]
-    assert descriptions.slots({"optimal_time_slots": ranked, "timezone": "Asia/Tokyo"}) == (
-        "Score of 2 hours of the day in Asia/Tokyo: best 05:00 with 0.90, worst 14:00 with 0.40"
-    )
-    today = {"fires": 3, "by_hour": [1, 2, 0]}
-    after = {"fires": 3, "by_hour": [1, 0, 2]}
-    assert descriptions.what_if({"today": today, "suggested": after}) == (
-        "Fires by hour, 3 now and 3 as suggested; changed at 01:00 2 to 0, 02:00 0 to 2"
-    )
+def test_the_description_of_balancing_has_both_peaks() -> None:
     plan = {"before": {"per_minute": [0] * 120 + [15]}, "after": {"per_minute": [4, 1]}}
     assert descriptions.herd(plan) == (
         "Starts per minute over the day, UTC: at most 15 now, at 02:00; "

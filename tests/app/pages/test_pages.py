@@ -225,15 +225,14 @@ def test_a_linked_risk_and_a_linked_model_are_shown(node: PageNode) -> None:
     assert f"**{first['job_name']}: risk of" in unescaped_texts(unknown)
 
 
-def test_advice_lists_the_changed_fire_times_and_is_undone_in_a_later_session(
+def test_advice_has_one_chart_and_is_undone_in_a_later_session(
     node: PageNode,
 ) -> None:
     app = node.pages.open("advice.schedules", job=JOB)
     assert_rendered(app)
     assert "Undo" not in buttons(app)
-    bad_hour = f" {facts.BAD_HOUR + 9}:00"  # in the job's time zone
-    tables = [str(frame.value) for frame in app.dataframe]
-    assert any("removed" in table and bad_hour in table for table in tables)
+    (chart,) = app.get("plotly_chart")
+    assert f"T{facts.BAD_HOUR + 9}:30:00" in chart.proto.spec  # in the job's time zone
     node.client.jobs.apply_recommendations(JOB)
     node.wait_for_history()
     press(node.pages.open("advice.schedules", job=JOB), "Undo")
