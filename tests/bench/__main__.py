@@ -21,6 +21,7 @@ from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
 from tests.bench.charts import charts
 from tests.bench.claims import claims
+from tests.bench.claims_and_trials import claims_and_trials
 from tests.bench.cold_storage import cold_storage_queries
 from tests.bench.console import console
 from tests.bench.cron import next_fires
@@ -78,6 +79,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "anomalies-tuning": lambda _quick: anomalies(held_out=False),
     "recommendations": lambda _quick: recommendations(held_out=True),
     "recommendations-tuning": lambda _quick: recommendations(held_out=False),
+    "recommendations-trials": lambda quick: claims_and_trials(20 if quick else 200),
     "recommendations-scale": lambda quick: recommendations_at_scale(500 if quick else 10_000),
     "import": lambda quick: history_import(20_000 if quick else 1_000_000),
     "baselines": lambda _quick: baselines(),
