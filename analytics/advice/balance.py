@@ -7,13 +7,16 @@ steady load.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import cache
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.planning.placement import place
+from analytics.planning.problem import SLOTS, Problem, Task
 from engine.core.clock import MINUTE_US
 from engine.core.ids import Instant, JobId
 from engine.timing.parse import Timing, schedule_of
@@ -21,8 +24,6 @@ from engine.timing.shift import keeps_window, shifted
 
 HERD_MIN_STARTS: Final = 3
 """Minimum number of starts in one minute that counts as a herd worth spreading out."""
-MINUTES: Final = 7 * 1440
-"""Length of the period that the balancer analyzes: one week."""
 _MAX_CANDIDATE_DELAYS: Final = 120
 """Maximum number of delays tried per job. Longer windows are sampled at even intervals."""
 
@@ -33,7 +34,8 @@ Counts = NDArray[np.int64]
 class BalancedJob:
     """A job as input to the start time balancer.
 
-    `usual_us` is the typical run duration, or 0 if it is unknown.
+    `usual_us` is the typical run duration, or 0 if it is unknown. A job that is not selected is
+    avoided, but neither moved nor counted. `planned_start` gives the start of a fire time's run.
     """
 
     id: JobId
@@ -42,6 +44,8 @@ class BalancedJob:
     timing: Timing
     window_us: int
     usual_us: float = 0.0
+    is_selected: bool = True
+    planned_start: Callable[[Instant], Instant] = int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,104 +95,70 @@ class Balance:
         return int(self.before.max(initial=0))
 
 
-class _WeeklyLoad:
-    """Per-minute counts of starts and running jobs, updated as jobs are added and removed."""
-
-    def __init__(self) -> None:
-        self.starts = np.zeros(MINUTES, dtype=np.int64)
-        self.load = np.zeros(MINUTES, dtype=np.int64)
-
-    def add(self, minutes: Counts, length: int, sign: int) -> None:
-        np.add.at(self.starts, minutes, sign)
-        for offset in range(length):
-            np.add.at(self.load, (minutes + offset) % MINUTES, sign)
-
-
 def balance(jobs: Iterable[BalancedJob], start_us: Instant) -> Balance:
     """Propose delays that spread out job starts in the week that begins at `start_us`.
 
-    Each move keeps every fire time inside its window and reduces the busiest minute in which the
-    job starts. No minute ends up with more starts or more running jobs than the previous peak.
+    Each move keeps every fire time inside its window, and no peak rises. The solver is not used,
+    because the result must be the same when it is applied.
     """
-    everyone = list(jobs)
-    week, steady, fires = _WeeklyLoad(), 0.0, dict[JobId, Counts]()
+    everyone, steady, fires = (
+        sorted(jobs, key=lambda job: job.name),
+        0.0,
+        dict[BalancedJob, Counts](),
+    )
+    week, starts = (start_us - 1, start_us + SLOTS * MINUTE_US - 1), np.zeros(SLOTS, np.int64)
     for job in everyone:
-        start_minutes = _start_minutes(job, start_us)
-        if isinstance(start_minutes, float):
-            steady += start_minutes
-        elif len(start_minutes):
-            fires[job.id] = start_minutes
-            week.add(start_minutes, _run_minutes(job), 1)
-    before, load_before = week.starts.copy(), week.load.copy()
-    movable = [job for job in everyone if job.window_us >= MINUTE_US and job.id in fires]
-    moves = []
-    # Move the jobs with the narrowest windows first, because they have the fewest options.
-    for job in sorted(movable, key=lambda job: (job.window_us, job.name, job.id)):
-        move = _apply_best_move(job, fires[job.id], week, int(load_before.max(initial=0)), start_us)
-        if move is not None:
-            moves.append(move)
+        schedule = schedule_of(job.timing, job.id)
+        if (count := schedule.count(*week)) >= SLOTS:
+            steady += job.is_selected * count / SLOTS
+        elif count:
+            times = np.array([*map(job.planned_start, schedule.between(*week))])
+            fires[job] = (times - start_us) // MINUTE_US % SLOTS
+            np.add.at(starts, fires[job], 1)
+    movable = {job for job in fires if job.is_selected and job.window_us >= MINUTE_US}
+    crowded, delays = (
+        {job for job in movable if starts[fires[job]].max() >= HERD_MIN_STARTS},
+        cache(_delays),
+    )
+    options = {
+        job: delays(job.timing, job.window_us if job in crowded else 0, start_us) for job in fires
+    }
+    problem = Problem([_task(job, fires[job], [*options[job]]) for job in fires])
+    plan, present = place(problem), [0] * len(fires)
+    old, new = problem.peaks(present), problem.peaks(plan)
+    if old == new or any(new[name] > peak for name, peak in old.items()):
+        plan = present
+    before, after = problem.loads(present), problem.loads(plan)
+    chosen = {job: [*options[job]][index] for job, index in zip(fires, plan, strict=True) if index}
     return Balance(
         start_us=start_us,
-        before=before,
-        after=week.starts,
-        load_before=load_before,
-        load_after=week.load,
+        before=before["starts"].astype(np.int64),
+        after=after["starts"].astype(np.int64),
+        load_before=before["load"].astype(np.int64),
+        load_after=after["load"].astype(np.int64),
         steady=steady,
-        moves=tuple(sorted(moves, key=lambda move: (move.job.name, move.job.id))),
+        moves=tuple(
+            Move(job=job, minutes=delay, timing=options[job][delay])
+            for job, delay in chosen.items()
+        ),
         windows=len(movable),
-        jobs=len(everyone),
+        jobs=sum(job.is_selected for job in everyone),
     )
 
 
-def _start_minutes(job: BalancedJob, start_us: Instant) -> Counts | float:
-    """Return the minutes of the week in which a job starts.
-
-    For a job that fires at least once a minute, return its starts per minute instead.
-    """
-    schedule = schedule_of(job.timing, job.id)
-    end_us = start_us + MINUTES * MINUTE_US
-    count = schedule.count(start_us - 1, end_us - 1)
-    if count >= MINUTES:
-        return count / MINUTES
-    fires = schedule.between(start_us - 1, end_us - 1)
-    return (np.array(fires, dtype=np.int64) - start_us) // MINUTE_US
+def _task(job: BalancedJob, minutes: Counts, delays: list[int]) -> Task:
+    start, run = np.ones(1), np.ones(int(min(1440, max(1, -(-job.usual_us // MINUTE_US)))))
+    own = {"starts": start, "load": run} if job.is_selected else {}
+    costs = np.array(delays) / SLOTS**2
+    return Task(np.add.outer(delays, minutes), costs, {"all starts": start, "all load": run, **own})
 
 
-def _run_minutes(job: BalancedJob) -> int:
-    """Return how many minutes a typical run spans, limited to between one minute and a day."""
-    return int(min(1440, max(1, -(-job.usual_us // MINUTE_US))))
-
-
-def _apply_best_move(
-    job: BalancedJob, minutes: Counts, week: _WeeklyLoad, load_most: int, start_us: Instant
-) -> Move | None:
-    """Find the best delay within a job's allowed start window, and apply it to `week`."""
-    crowd = int(week.starts[minutes].max())
-    if crowd < HERD_MIN_STARTS:
-        return None
-    length = _run_minutes(job)
-    week.add(minutes, length, -1)
-    chosen: tuple[int, Timing, Counts] | None = None
-    for later in _candidate_delays(job.window_us):
-        delayed_minutes = (minutes + later) % MINUTES
-        fuller = int(week.starts[delayed_minutes].max()) + 1
-        if fuller >= crowd or _peak_load_at(week, delayed_minutes, length) + 1 > load_most:
-            continue
-        moved = shifted(job.timing, later)
-        if moved and keeps_window(job.timing, moved, job.id, job.window_us, start_us):
-            chosen, crowd = (later, moved, delayed_minutes), fuller
-            if fuller == 1:
-                break
-    week.add(chosen[2] if chosen else minutes, length, 1)
-    return Move(job=job, minutes=chosen[0], timing=chosen[1]) if chosen else None
-
-
-def _candidate_delays(window_us: int) -> Sequence[int]:
-    """Minutes by which a job's start time could be shifted, the smallest shift first."""
+def _delays(timing: Timing, window_us: int, start_us: Instant) -> dict[int, Timing]:
+    """Return the schedule for each number of minutes by which a job may be delayed."""
     most = window_us // MINUTE_US
-    step = -(-most // _MAX_CANDIDATE_DELAYS)
-    return range(1, most + 1, max(1, step))
-
-
-def _peak_load_at(week: _WeeklyLoad, start_minutes: Counts, length: int) -> int:
-    return max(int(week.load[(start_minutes + offset) % MINUTES].max()) for offset in range(length))
+    return {0: timing} | {
+        delay: moved
+        for delay in range(1, most + 1, max(1, -(-most // _MAX_CANDIDATE_DELAYS)))
+        if (moved := shifted(timing, delay))
+        and keeps_window(timing, moved, "", window_us, start_us)
+    }

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
-from typing import Final
 
 from analytics.charts.clock import chart_clock_for, moment
 from analytics.charts.colors import ACCENT, FORECAST_FILL, GREY, STATUS_COLOR
@@ -12,12 +10,9 @@ from analytics.charts.parts import (
     LEGEND,
     Figure,
     Json,
-    count_axis,
     escape_for_plotly,
     layout,
 )
-
-_COMPARISON_COLORS: Final = {"current": GREY, "suggested": ACCENT}
 
 
 def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
@@ -74,35 +69,6 @@ def _batch_row_name(job: Json) -> str:
     count = f"{drawn} of {fires}" if 0 < drawn < fires else f"{fires}"
     runs = f", {count} runs" if fires > 1 else ""
     return escape_for_plotly(f"{job['job_name']} ({job['namespace']}{runs})")
-
-
-def herd(plan: Json) -> Figure:
-    """Build a chart of job starts per minute of a UTC day, before and after balancing."""
-    day = datetime.fromisoformat(plan["day"])
-    bars = []
-    for (name, color), side in zip(_COMPARISON_COLORS.items(), ("before", "after"), strict=True):
-        busy = [
-            (minute, starts) for minute, starts in enumerate(plan[side]["per_minute"]) if starts
-        ]
-        bars.append(
-            {
-                "type": "bar",
-                "name": name,
-                "x": [f"{day + timedelta(minutes=minute):%Y-%m-%d %H:%M}" for minute, _ in busy],
-                "y": [starts for _, starts in busy],
-                # A one-minute bar is narrower than a pixel. The outline keeps it visible at any
-                # zoom level.
-                "marker": {"color": color, "line": {"color": color, "width": 1.5}},
-                "hovertemplate": "%{x|%H:%M} UTC: %{y:,}",
-            }
-        )
-    frame = layout(260) | {"barmode": "overlay"}
-    frame["xaxis"] |= {"type": "date", "showgrid": False, "tickformat": "%H:%M"}
-    frame["xaxis"]["range"] = [
-        f"{day + timedelta(minutes=minute):%Y-%m-%d %H:%M}" for minute in (0, 1440)
-    ]
-    frame["yaxis"] |= count_axis(max(plan["before"]["starts"], plan["after"]["starts"]))
-    return {"data": bars, "layout": frame}
 
 
 def _span_ms(since: str, until: str) -> float:

@@ -67,7 +67,7 @@ def ranked_list(console: Console) -> None:
         )
         offer_history(console)
     if jobs > BALANCED_JOBS_MAX:
-        st.caption("To find jobs that start at the same time, open **Crowded minutes**.")
+        st.caption("To find jobs that start at the same time, open **Plan the night**.")
     if earlier := [done for done in ranking["applied"] if done["job_id"] != just_applied]:
         st.markdown("**Applied recommendations**")
     for done in earlier:
@@ -113,4 +113,4 @@ def _crowded_minute_summary(plan: types.BalancePlan, with_disabled: bool) -> Non
         f"The busiest minute would have :green[**{counted(after['starts'], 'start')}**] instead of "
         f"{before['starts']:,}."
     )
-    st.caption("Each job stays within its start window. **Crowded minutes** lists the moves.")
+    st.caption("Each job stays within its start window. **Plan the night** has more options.")

@@ -11,8 +11,8 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from pages.advice.balancing import crowded_minutes
 from pages.advice.cards import applied_card, recommendation_card, trial_button
+from pages.advice.night_plan import night_plan
 from pages.advice.ranked_list import ranked_list
 from pages.jobs.canaries import canary_card
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Recommendations", ":material/schedule:", 0, "Insights", keywords="smart schedules")
-VIEWS = ["All jobs", "Crowded minutes"]
+VIEWS = ["All jobs", "Plan the night"]
 JOBS_MAX = 1000
 
 
@@ -30,7 +30,7 @@ def render(console: Console) -> None:
     if ref := st.query_params.get("job", ""):
         _job_advice(console, ref)
     elif _selected_view() == VIEWS[1]:
-        crowded_minutes(console)
+        night_plan(console)
         return
     else:
         ranked_list(console)
@@ -39,6 +39,8 @@ def render(console: Console) -> None:
 
 
 def _selected_view() -> str:
+    if st.query_params.get("schedules_view") == "Crowded minutes":  # a link of an earlier release
+        st.session_state["schedules_view"] = VIEWS[1]
     return st.segmented_control(
         "View",
         VIEWS,

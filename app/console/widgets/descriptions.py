@@ -65,19 +65,3 @@ def _value(value: float, unit: str) -> str:
     if unit == "share":
         return percent(value)
     return f"{value:,.2f}" if value % 1 else f"{value:,.0f}"
-
-
-def herd(plan: Mapping[str, Any]) -> str:
-    """Describe the chart of job starts per minute of the day, before and after rebalancing."""
-    (peak_minute, most), (then, fewer) = (
-        max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
-    )
-    return (
-        f"Starts per minute over the day, UTC: at most {most} now, "
-        f"at {_format_minute_of_day(peak_minute)}; at "
-        f"most {fewer} as suggested, at {_format_minute_of_day(then)}"
-    )
-
-
-def _format_minute_of_day(minute: int) -> str:
-    return f"{minute // 60:02}:{minute % 60:02}"

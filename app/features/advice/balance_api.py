@@ -28,6 +28,7 @@ from app.features.executions.queries import catch_up
 from app.features.jobs.rescheduling import (
     COMMENT_PREFIX,
     BatchResult,
+    StartChange,
     apply_moves,
     batch_name,
     batches_of,
@@ -38,7 +39,11 @@ from app.node.services import Services
 from app.writes.job_refs import lookup_job
 from engine.core.clock import DAY_US, MINUTE_US, rfc3339
 from engine.core.durations import format_duration
-from engine.history.queries.job_patterns import usual_durations, versions_with_comment
+from engine.history.queries.job_patterns import (
+    CommentedVersion,
+    usual_durations,
+    versions_with_comment,
+)
 from engine.model.jobs.job import Document, Job, WindowStart
 
 router = ApiRouter(
@@ -114,20 +119,24 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     if named is not None:
         jobs = {ref: lookup_job(services.view, ref, namespace) for ref in named}
         named = {job.id if job else ref: named[ref] for ref, job in jobs.items()}
-    await catch_up(services)
-    repeated = f"{COMMENT_PREFIX}{batch_name(key)}: "
-    if before := await run_in_threadpool(versions_with_comment, services.history, repeated):
-        return answer(_result_document(result_from_versions(batch_name(key), before)))
+    if before := await batch_versions(services, batch_name(key)):
+        return answer(result_document(result_from_versions(batch_name(key), before)))
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     moves = [move for move in plan.moves if named is None or move.job.id in named]
     versions = {name: version for name, version in (named or {}).items() if version is not None}
+    changes = [
+        StartChange(
+            move.job.id,
+            move.job.name,
+            versions.get(move.job.id, move.job.version),
+            move.timing.text,
+            format_duration(move.window_us),
+            f"starts {move.minutes} min later, within its window",
+        )
+        for move in moves
+    ]
     done = await apply_moves(
-        services.gate,
-        services.view,
-        moves,
-        versions=versions,
-        actor=actor_of(request),
-        request_id=key,
+        services.gate, services.view, changes, actor=actor_of(request), request_id=key
     )
     moved = {move.job.id for move in moves}
     for name in named or {}:
@@ -135,7 +144,7 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
             is_known = services.view.job(name) is not None
             reason = "no move is suggested for it now" if is_known else "there is no such job"
             done.skipped.append({"job_id": name, "job": name, "reason": reason})
-    return answer(_result_document(done))
+    return answer(result_document(done))
 
 
 @router.post(
@@ -155,11 +164,7 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
             f"{str(batch)[:60]!r} is not a batch id",
             "use the bal_... id that apply returned",
         )
-    await catch_up(services)
-    noted = await run_in_threadpool(
-        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
-    )
-    if not noted:
+    if not (noted := await batch_versions(services, batch)):
         raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
     done = await undo_moves(
         services.gate,
@@ -169,7 +174,15 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         actor=actor_of(request),
         request_id=key,
     )
-    return answer(_result_document(done))
+    return answer(result_document(done))
+
+
+async def batch_versions(services: Services, batch: str) -> list[CommentedVersion]:
+    """Return the job versions that a batch of moves has created."""
+    await catch_up(services)
+    return await run_in_threadpool(
+        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
+    )
 
 
 def _movable_window_us(job: Job) -> int:
@@ -188,7 +201,9 @@ def _plan(services: Services, switched_off: bool, namespace: str | None) -> Bala
             name=f"{job.namespace}/{job.name}",
             version=job.version,
             timing=job.spec.timing,
-            window_us=_movable_window_us(job) if namespace in (None, job.namespace) else 0,
+            window_us=_movable_window_us(job),
+            is_selected=namespace in (None, job.namespace),
+            planned_start=job.planned_start,
             usual_us=usual.get(job.id, 0.0) * 1000,
         )
         for job in services.view.jobs()
@@ -204,7 +219,7 @@ def _no_moves_reason(plan: Balance) -> str:
     if plan.peak_before < HERD_MIN_STARTS:
         return f"no minute has {HERD_MIN_STARTS} starts, so none is crowded"
     if not plan.windows:
-        return "no job has a start window, so none can be moved"
+        return "no job has a start window with `window_start: fixed`, so none can be moved"
     return "no move within the start windows would reduce a crowded minute"
 
 
@@ -233,7 +248,7 @@ def _move_document(services: Services, move: Move) -> BalanceMove:
     }
 
 
-def _result_document(done: BatchResult) -> BalanceDone:
+def result_document(done: BatchResult) -> BalanceDone:
     return {
         "batch": done.batch,
         "changed": [dict(job) for job in done.changed],

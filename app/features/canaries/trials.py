@@ -39,7 +39,7 @@ def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: 
     pairs = view.move_to(job, new.schedule, is_later=found.is_later).pairs(now_us)
     if pairs is None:
         return f"the calendar {new.calendar} allows only one of the two times on some days"
-    return next(_conflicts(view, job, pairs, duration_us + start_delay_us(new), now_us), "")
+    return next(move_conflicts(view, job, pairs, duration_us + start_delay_us(new), now_us), "")
 
 
 def start_delay_us(spec: JobSpec) -> int:
@@ -47,9 +47,10 @@ def start_delay_us(spec: JobSpec) -> int:
     return spec.window_us if spec.window_start is WindowStart.DRAWN else 0
 
 
-def _conflicts(
+def move_conflicts(
     view: View, job: Job, pairs: list[tuple[Instant, Instant]], duration_us: int, now_us: Instant
 ) -> Iterator[str]:
+    """Yield why a job's runs must not move from the first time of each pair to the second."""
     moved = [(old, new) for old, new in pairs if old != new and new > now_us]
     if all(old == new for old, new in pairs):
         yield "both schedules have the same fire times"

@@ -9,13 +9,11 @@ import hashlib
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NotRequired, TypedDict
+from typing import Final, NamedTuple, NotRequired, TypedDict
 
-from analytics.advice.balance import Move
 from app.features.jobs.bulk_schemas import BulkSkipped
 from app.writes.gate import Gate
 from app.writes.refused import Refused
-from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId, sub_request_id
 from engine.history.queries.job_patterns import CommentedVersion
@@ -24,6 +22,17 @@ from engine.state.view import View
 
 COMMENT_PREFIX: Final = "balance "
 _BATCH_COMMENT: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
+
+
+class StartChange(NamedTuple):
+    """A job's new start time and window, for the version that the caller saw."""
+
+    job_id: JobId
+    name: str
+    version: int
+    schedule: str
+    window: str
+    note: str
 
 
 class ChangedJob(TypedDict):
@@ -63,46 +72,46 @@ def batch_name(request_id: str, kind: str = "bal") -> str:
 async def apply_moves(
     gate: Gate,
     view: View,
-    moves: Sequence[Move],
+    moves: Sequence[StartChange],
     *,
-    versions: dict[JobId, int],
     actor: str,
     request_id: str,
 ) -> BatchResult:
     """Apply each schedule change as a new job version, skipping jobs edited since the plan.
 
-    `versions` are the versions that the caller saw, for the jobs that it named.
+    The run of the current period is neither repeated nor skipped.
     """
     done = BatchResult(batch_name(request_id))
     for move in moves:
-        job = view.job(move.job.id)
-        expected_version = versions.get(move.job.id, move.job.version)
-        if job is None or job.version != expected_version:
-            _skip(done, move.job.id, move.job.name, "changed since the plan was made")
+        job = view.job(move.job_id)
+        if job is None or job.version != move.version:
+            _skip(done, move.job_id, move.name, "changed since the plan was made")
             continue
         document = job_document(job) | {
-            "schedule": move.timing.text,
-            "window": format_duration(move.window_us),
+            "schedule": move.schedule,
+            "window": move.window,
+            "window_start": "fixed",
         }
-        note = f"{COMMENT_PREFIX}{done.batch}: starts {move.minutes} min later, within its window"
+        note = f"{COMMENT_PREFIX}{done.batch}: {move.note}"
         try:
             changed = await gate.jobs.update(
                 job.id,
                 document,
                 actor=actor,
                 request_id=sub_request_id(request_id, job.id),
-                if_version=expected_version,
+                if_version=move.version,
                 comment=note,
+                is_move=True,
             )
         except (Refused, InvalidDocument) as error:
-            _skip(done, job.id, move.job.name, str(error))
+            _skip(done, job.id, move.name, str(error))
             continue
         done.changed.append(
             {
                 "job_id": job.id,
-                "job": move.job.name,
+                "job": move.name,
                 "version": changed.version,
-                "schedule": move.timing.text,
+                "schedule": move.schedule,
             }
         )
     return done

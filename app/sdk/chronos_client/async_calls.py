@@ -2661,6 +2661,33 @@ class AsyncNamespaces(
     use_of = usage  # the former name
 
 
+class AsyncNight(AsyncAsking):
+    """The methods of `client.night`."""
+
+    async def apply(
+        self, document: types.NightMoves, *, idempotency_key: str | None = None
+    ) -> types.BalanceDone:
+        """Apply a plan's moves, unless it is outdated. `POST /api/v1/balance/undo` undoes them."""
+        result: types.BalanceDone = await self._asks(
+            "POST", "/api/v1/night/apply", document=document, key=idempotency_key
+        )
+        return result
+
+    async def plan(
+        self, document: types.NightRequest, *, idempotency_key: str | None = None
+    ) -> types.PlannedNight:
+        """Choose start times that lower the peak load, and replay recent nights with them."""
+        result: types.PlannedNight = await self._asks(
+            "POST", "/api/v1/night/plan", document=document, key=idempotency_key
+        )
+        return result
+
+    async def read(self, batch: str) -> types.NightOutcome:
+        """Compare the real peak after a batch of moves with the predicted one."""
+        result: types.NightOutcome = await self._asks("GET", f"/api/v1/night/{batch}")
+        return result
+
+
 class AsyncOwners(AsyncAsking):
     """The methods of `client.owners`."""
 
@@ -4144,6 +4171,7 @@ class AsyncCalls(AsyncAsking):
         self.keys = AsyncKeys(asks, "keys")
         self.models = AsyncModels(asks)
         self.namespaces = AsyncNamespaces(asks, "namespaces")
+        self.night = AsyncNight(asks)
         self.owners = AsyncOwners(asks)
         self.pauses = AsyncPauses(asks)
         self.placements = AsyncKind[

@@ -2629,6 +2629,33 @@ class Namespaces(Kind["types.NamespaceRequest", "types.NamespaceRequestPatch", "
     use_of = usage  # the former name
 
 
+class Night(Asking):
+    """The methods of `client.night`."""
+
+    def apply(
+        self, document: types.NightMoves, *, idempotency_key: str | None = None
+    ) -> types.BalanceDone:
+        """Apply a plan's moves, unless it is outdated. `POST /api/v1/balance/undo` undoes them."""
+        result: types.BalanceDone = self._asks(
+            "POST", "/api/v1/night/apply", document=document, key=idempotency_key
+        )
+        return result
+
+    def plan(
+        self, document: types.NightRequest, *, idempotency_key: str | None = None
+    ) -> types.PlannedNight:
+        """Choose start times that lower the peak load, and replay recent nights with them."""
+        result: types.PlannedNight = self._asks(
+            "POST", "/api/v1/night/plan", document=document, key=idempotency_key
+        )
+        return result
+
+    def read(self, batch: str) -> types.NightOutcome:
+        """Compare the real peak after a batch of moves with the predicted one."""
+        result: types.NightOutcome = self._asks("GET", f"/api/v1/night/{batch}")
+        return result
+
+
 class Owners(Asking):
     """The methods of `client.owners`."""
 
@@ -4094,6 +4121,7 @@ class Calls(Asking):
         self.keys = Keys(asks, "keys")
         self.models = Models(asks)
         self.namespaces = Namespaces(asks, "namespaces")
+        self.night = Night(asks)
         self.owners = Owners(asks)
         self.pauses = Pauses(asks)
         self.placements = Kind[

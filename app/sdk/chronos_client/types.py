@@ -6046,6 +6046,58 @@ class NextFires(TypedDict):
     past: list[str]
 
 
+class NightMove(TypedDict):
+    """A job's new start time. A `window` is what remains of the present one."""
+
+    job: str
+    version: int
+    schedule: str
+    window: str
+
+
+class NightMoves(TypedDict):
+    """The moves of a plan to apply."""
+
+    moves: list[NightMove]
+
+
+class NightOutcome(TypedDict):
+    """The highest number of running jobs on each machine or target, for applied moves."""
+
+    predicted: dict[str, float]
+    """From the present schedules, and the durations before the moves."""
+    measured: dict[str, float]
+    """From the second day after the moves, for up to a week."""
+
+
+class NightRequest(TypedDict):
+    """The jobs to plan, which are all by default, and what to plan for."""
+
+    jobs: NotRequired[list[str]]
+    tag: NotRequired[str]
+    namespace: NotRequired[str]
+    pinned: NotRequired[list[str]]
+    """Jobs that must not move."""
+    hours: NotRequired[str]
+    """When jobs may start in their time zones, as in 01:00-05:00. The default is each job's
+    window.
+    """
+    measure: NotRequired[Literal["jobs", "cpu", "memory"]]
+    peak: NotRequired[float | None]
+    """Finish earliest with at most this many jobs, cores or GiB on each machine."""
+    include_disabled: NotRequired[bool]
+
+
+class NightRun(TypedDict):
+    """A run in a replayed night, with its use of the measure."""
+
+    job: str
+    machine: str
+    start: str
+    end: str
+    load: float
+
+
 class NodeState(TypedDict):
     """The state of one step in a workflow run."""
 
@@ -6512,6 +6564,20 @@ class PlannedCost(TypedDict):
     after: float
     words: str
     """A summary in plain English."""
+
+
+class PlannedNight(TypedDict):
+    """Proposed start times. If there are none, `why` has the reason."""
+
+    moves: list[NightMove]
+    git_moves: list[NightMove]
+    """The moves of jobs that are managed in Git, which you make in their files."""
+    why: str
+    is_feasible: bool
+    notes: dict[str, list[str]]
+    """The jobs that stay in place or are left out, by reason."""
+    before: ReplayedNights
+    after: ReplayedNights
 
 
 class BinResponse(TypedDict):
@@ -8048,6 +8114,17 @@ class Replayed(TypedDict):
     differences: NotRequired[list[FieldChanged]]
     request: NotRequired[RunRequest | None]
     """For a dry run, the request that would be sent."""
+
+
+class ReplayedNights(TypedDict):
+    """How the last four weeks would have gone."""
+
+    peaks: dict[str, float]
+    """The highest peak of each machine or target."""
+    deadlines: dict[str, float]
+    """The share of nights in which each alert rule's deadline was met."""
+    runs: list[NightRun]
+    """The runs of the night that is now the busiest of the week."""
 
 
 class Report(TypedDict):

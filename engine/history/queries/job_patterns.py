@@ -78,6 +78,28 @@ def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
         return dict(db.execute(sql("usual_durations"), {"since": since_us}).fetchall())
 
 
+class RunSpan(NamedTuple):
+    """When a run was running, and its mean number of cores and its peak memory in GiB."""
+
+    start_us: Instant
+    length_us: int
+    is_success: bool
+    cpu: float | None
+    memory: float | None
+
+
+def recent_spans(
+    history: Readable, jobs: list[JobId], since_us: Instant, until_us: Instant, most: int
+) -> defaultdict[JobId, list[RunSpan]]:
+    """Return up to `most` automatic runs of each job in a period, the latest first."""
+    parameters = {"jobs": jobs, "since": since_us, "until": until_us, "most": most}
+    spans = defaultdict(list)
+    with history.cursor() as db:
+        for job_id, *row in db.execute(sql("recent_spans"), parameters).fetchall():
+            spans[job_id].append(RunSpan(*row))
+    return spans
+
+
 def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
     """Return the median duration of a job's last 100 runs in ms, or None if it has none."""
     with history.cursor() as db:

@@ -47,3 +47,21 @@ def test_jobs_that_fire_every_minute_are_counted_separately() -> None:
     often = BalancedJob(id="a", name="a", version=1, timing=Timing(text="@every 5s"), window_us=0)
     plan = balance([often], START)
     assert (plan.steady, plan.peak_before) == (12, 0)
+
+
+def test_long_jobs_use_their_whole_window_and_only_selected_ones_are_counted() -> None:
+    jobs = [
+        BalancedJob(
+            id=str(number),
+            name=str(number),
+            version=1,
+            timing=Timing(text="0 2 * * *" if number < 60 else "0 9 * * *"),
+            window_us=120 * MINUTE_US,
+            usual_us=(5 + number * 7 % 41) * MINUTE_US,
+            is_selected=number < 60,
+        )
+        for number in range(130)
+    ]
+    plan = balance(jobs, START)
+    assert (plan.jobs, plan.load_before.max()) == (60, 60)
+    assert plan.load_after.max() <= 11

@@ -13,6 +13,9 @@ if TYPE_CHECKING:
 
 CASES = {
     "apply_balance": Case("balance/apply", {"jobs": [{"id": "$job"}]}),
+    "plan_night": Case("night/plan", {"jobs": ["$job"]}),
+    "apply_night": Case("night/apply", {"moves": []}),
+    "read_night": Case("night/$new_batch"),
     "undo_balance": Case("balance/undo", {"batch": "$new_batch"}),
     "job_recommendations": Case("jobs/$job/recommendations"),
     "preview_recommendations": Case("jobs/$job/recommendations/preview"),

@@ -32,6 +32,7 @@ def test_jobs_in_a_crowded_minute_are_spread_and_the_change_is_undone(
         node.request("POST", "/api/v1/jobs", json=document)
     page.goto(f"{console}/schedules?schedules_view=Crowded+minutes")
     idle(page)
+    page.get_by_role("button", name="Plan", exact=True).click()
     page.get_by_role("button", name="Move").first.click()
     page.get_by_role("button", name="now").click()
     wait_for(lambda: len(schedules(node)) >= 4, what="the jobs are apart")

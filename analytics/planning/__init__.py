@@ -1,0 +1,1 @@
+"""Plans the start times of many jobs together, and tests a plan on past nights."""

@@ -1,0 +1,70 @@
+"""What the planner is told about the jobs, and what it returns. Times are in slots."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+
+class NightJob(Struct, frozen=True, kw_only=True):
+    """A job with its runs in the planned week.
+
+    Attributes:
+        fires: the fire times.
+        starts: when the runs start with the present schedule, unless they have to wait.
+        delays: by how much the fire times may move. Without any, the job stays as it is.
+        durations: the duration of each recent night's run, the latest first.
+        machine: the machine or target whose load it adds to, or "" if that is of no interest.
+        demand: how much of the measure a run uses.
+        upstream: the jobs that it waits for, which come earlier in the list and do not move.
+        deadlines: by name, the time by which each run must have ended.
+    """
+
+    name: str
+    fires: list[int]
+    starts: list[int]
+    durations: list[float]
+    machine: str
+    delays: list[int] = []
+    demand: float = 1.0
+    semaphores: tuple[str, ...] = ()
+    upstream: tuple[str, ...] = ()
+    deadlines: dict[str, list[int]] = {}
+
+
+class Night(Struct, frozen=True, kw_only=True):
+    """A request to minimize each machine's peak or, with `peak`, to finish earliest below it."""
+
+    jobs: list[NightJob]
+    permits: dict[str, int] = {}
+    peak: float | None = None
+    seconds: float = 20.0
+
+
+class Replay(Struct, frozen=True, kw_only=True):
+    """How the recent nights would have gone with some start times.
+
+    Attributes:
+        peaks: for each machine, its peak in each night.
+        ends: for each night, when the last run ended that may move.
+        deadlines: for each deadline, the share of nights in which it was met.
+        runs: for each night, its runs as job, start and end.
+    """
+
+    peaks: dict[str, list[float]]
+    ends: list[float]
+    deadlines: dict[str, float]
+    runs: list[list[tuple[str, float, float]]]
+
+
+class NightPlan(Struct, frozen=True, kw_only=True):
+    """The delays by job, or the constraints that conflict. A small gain gives neither.
+
+    `peak` is the sum of the machines' expected peaks, and `bound` is proven to be the least.
+    """
+
+    before: Replay
+    after: Replay
+    delays: dict[str, int] = {}
+    conflicts: list[str] = []
+    peak: float = 0.0
+    bound: float = 0.0

@@ -1,0 +1,82 @@
+"""The planning problem: each task takes one of its options, and uses resources while it runs.
+
+Time is a cycle of `SLOTS` slots, which is one week of minutes. A plan has the index of each task's
+option. Its cost is that of the options, plus the peak of each resource that has no limit.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+SLOTS: Final = 7 * 1440
+TOLERANCE: Final = 1e-6
+Floats = NDArray[np.float64]
+Slots = NDArray[np.int64]
+Loads = defaultdict[str, Floats]
+
+
+@dataclass(frozen=True, slots=True)
+class Task:
+    """A job with its options. One that cannot move has only one.
+
+    Attributes:
+        starts: a row for each option, with the slots in which the job's runs then start.
+        costs: the cost of each option.
+        usage: how much of each resource a run uses in each slot after its start.
+    """
+
+    starts: Slots
+    costs: Floats
+    usage: Mapping[str, Floats]
+
+    def slots(self, resource: str, options: int | slice = slice(None)) -> Slots:
+        """Return the slots in which a resource is used, by option, run and time since its start."""
+        return (self.starts[options][..., None] + np.arange(len(self.usage[resource]))) % SLOTS
+
+    def add_to(self, loads: Loads, option: int, factor: int = 1) -> None:
+        for resource, profile in self.usage.items():
+            slots = self.slots(resource, option)
+            np.add.at(loads[resource], slots.ravel(), np.tile(factor * profile, len(slots)))
+
+
+@dataclass(frozen=True, slots=True)
+class Problem:
+    """Tasks, and the limits of some of their resources. `offsets` are added to the loads."""
+
+    tasks: Sequence[Task]
+    limits: Mapping[str, float] = field(default_factory=dict)
+    offsets: Mapping[str, Floats] = field(default_factory=dict)
+
+    @property
+    def movable(self) -> list[int]:
+        """The indexes of the tasks that have a choice."""
+        return [index for index, task in enumerate(self.tasks) if len(task.costs) > 1]
+
+    def loads(self, plan: Sequence[int] | None = None) -> Loads:
+        """Return the use of each resource by slot. Without a plan, only fixed tasks count."""
+        loads: Loads = defaultdict(lambda: np.zeros(SLOTS))
+        loads.update({name: offset.copy() for name, offset in self.offsets.items()})
+        for index, task in enumerate(self.tasks):
+            if plan or len(task.costs) == 1:
+                task.add_to(loads, plan[index] if plan else 0)
+        return loads
+
+    def peaks(self, plan: Sequence[int]) -> dict[str, float]:
+        return {name: float(load.max()) for name, load in self.loads(plan).items()}
+
+    def exceeded(self, plan: Sequence[int]) -> list[str]:
+        """Return the resources whose limits a plan exceeds."""
+        peaks = self.peaks(plan)
+        return [name for name in self.limits if peaks.get(name, 0) > self.limits[name] + TOLERANCE]
+
+    def score(self, plan: Sequence[int]) -> tuple[int, float]:
+        """Return how many limits a plan exceeds, and its cost."""
+        peaks = sum(peak for name, peak in self.peaks(plan).items() if name not in self.limits)
+        costs = sum(task.costs[option] for task, option in zip(self.tasks, plan, strict=True))
+        return len(self.exceeded(plan)), peaks + costs

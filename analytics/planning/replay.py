@@ -1,0 +1,94 @@
+"""Replays the durations of recent nights with given start times."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from heapq import heapify, heappop, heappush
+from itertools import accumulate
+from typing import Final
+
+from analytics.planning.night import Night, NightJob, Replay
+from analytics.planning.problem import SLOTS
+
+WEEKS: Final = 4
+NIGHTS: Final = 7 * WEEKS
+DAY: Final = SLOTS // 7
+
+
+def replay(night: Night, delays: Mapping[str, int]) -> Replay:
+    """Run the planned week several times, each night with the durations of one recent night."""
+    runs: list[list[tuple[str, float, float]]] = [[] for _ in range(NIGHTS)]
+    spans: dict[tuple[str, int], list[tuple[float, float, float]]] = defaultdict(list)
+    met: dict[str, dict[int, bool]] = defaultdict(dict)
+    ends = [0.0] * NIGHTS
+    for week in range(WEEKS):
+        for job, run, start, end in _simulate(night, delays, week):
+            day = job.fires[run] // DAY
+            index = 7 * week + day
+            spans[job.machine, index].append((start, end, job.demand))
+            runs[index].append((job.name, start, end))
+            if job.delays:
+                ends[index] = max(ends[index], end - day * DAY)
+            for name, times in job.deadlines.items():
+                met[name][index] = met[name].get(index, True) and end <= times[run]
+    return Replay(
+        peaks={
+            machine: [peak_of(spans[machine, index]) for index in range(NIGHTS)]
+            for machine in sorted({job.machine for job in night.jobs} - {""})
+        },
+        ends=ends,
+        deadlines={name: sum(nights.values()) / len(nights) for name, nights in met.items()},
+        runs=runs[:7],
+    )
+
+
+def peak_of(spans: Iterable[tuple[float, float, float]]) -> float:
+    """Return the highest load of runs that are given as start, end and demand.
+
+    >>> peak_of([(0, 2, 1), (1, 3, 5), (2, 4, 2)])
+    7
+    """
+    steps = sorted(step for start, end, size in spans for step in ((start, size), (end, -size)))
+    return max(accumulate(size for _, size in steps), default=0)
+
+
+def awaited_runs(job: NightJob, run: int, jobs: Mapping[str, NightJob]) -> list[tuple[str, int]]:
+    """Return the upstream runs that a run waits for, unless they are before the planned week."""
+    latest = ((name, bisect_right(jobs[name].fires, job.fires[run]) - 1) for name in job.upstream)
+    return [(name, index) for name, index in latest if index >= 0]
+
+
+def _simulate(
+    night: Night, delays: Mapping[str, int], week: int
+) -> Iterator[tuple[NightJob, int, float, float]]:
+    """Yield each run with its start and end. Runs wait for their upstream and their semaphores."""
+    jobs = {job.name: job for job in night.jobs}
+    queue = [
+        (float(fire + delays[job.name] if job.name in delays else job.starts[run]), job.name, run)
+        for job in night.jobs
+        for run, fire in enumerate(job.fires)
+    ]
+    heapify(queue)
+    ends: dict[tuple[str, int], float] = {}
+    waiting: dict[tuple[str, int], list[tuple[str, int]]] = defaultdict(list)
+    releases: dict[str, list[float]] = defaultdict(list)
+    while queue:
+        due, name, run = heappop(queue)
+        job = jobs[name]
+        awaited = awaited_runs(job, run, jobs)
+        if unstarted := [key for key in awaited if key not in ends]:
+            waiting[unstarted[0]].append((name, run))
+        elif (ready := max((ends[key] for key in awaited), default=due)) > due:
+            heappush(queue, (ready, name, run))
+        else:
+            full = [key for key in job.semaphores if len(releases[key]) == night.permits[key]]
+            start = max([due, *(heappop(releases[key]) for key in full)])
+            nights_ago = 7 * week + 6 - job.fires[run] // DAY  # the same weekday
+            end = ends[name, run] = start + job.durations[nights_ago % len(job.durations)]
+            for key in job.semaphores:
+                heappush(releases[key], end)
+            for dependent in waiting.pop((name, run), ()):
+                heappush(queue, (end, *dependent))
+            yield job, run, start, end

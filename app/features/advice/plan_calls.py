@@ -1,0 +1,38 @@
+"""Requests a plan of the night and describes it, for the command line and the console."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final, cast
+
+from app.sdk.chronos_client.course import data_of
+
+if TYPE_CHECKING:
+    from app.client.api import ApiClient
+    from app.sdk.chronos_client import types
+
+TIMEOUT_S: Final = 180.0
+
+
+def request_plan(client: ApiClient, **fields: object) -> types.PlannedNight:
+    response = client.send("POST", "/api/v1/night/plan", document=fields, timeout=TIMEOUT_S)
+    return cast("types.PlannedNight", data_of(response))
+
+
+def comparison(night: types.PlannedNight) -> Iterator[tuple[str, str, str]]:
+    """Yield each figure's title, and its values before and after the moves."""
+    before, after = night["before"], night["after"]
+    for name, peak in sorted(before["peaks"].items(), key=lambda pair: -pair[1]):
+        yield f"Peak on {name}", f"{peak:.4g}", f"{after['peaks'][name]:.4g}"
+    for name, share in before["deadlines"].items():
+        yield f"Nights done by {name}", f"{share:.0%}", f"{after['deadlines'][name]:.0%}"
+
+
+def git_patch(night: types.PlannedNight) -> str:
+    """Return the fields to set in the files of the jobs that are managed in Git, as YAML."""
+    return "---\n".join(
+        f"# {move['job']}\nschedule: {json.dumps(move['schedule'])}\n"
+        f"window: {move['window']}\nwindow_start: fixed\n"
+        for move in night["git_moves"]
+    )

@@ -1,0 +1,78 @@
+"""The `chronosctl insight recommend plan` command."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from app.cli.conventions import JOB
+from app.cli.options import JobsInNamespace
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected, print_notice
+from app.features.advice.plan_calls import comparison, git_patch, request_plan
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+
+def plan(
+    context: typer.Context,
+    jobs: Annotated[
+        list[str] | None,
+        typer.Argument(metavar=f"[{JOB}]...", help="The jobs to plan. Defaults to all."),
+    ] = None,
+    tag: Annotated[str, typer.Option(help="Only jobs with this tag, such as team:data.")] = "",
+    namespace: JobsInNamespace = None,
+    hours: Annotated[
+        str, typer.Option(help="When jobs may start, as in 01:00-05:00. Defaults to their windows.")
+    ] = "",
+    pin: Annotated[
+        list[str] | None,
+        typer.Option(metavar=JOB, help="A job that must not move. Can be repeated."),
+    ] = None,
+    measure: Annotated[
+        str, typer.Option(help="The load to plan for: jobs, cpu or memory.")
+    ] = "jobs",
+    peak: Annotated[
+        float | None,
+        typer.Option(help="Finish earliest with at most this many jobs, cores or GiB."),
+    ] = None,
+    include_disabled: Annotated[
+        bool, typer.Option("--include-disabled", help="Also plan disabled jobs.")
+    ] = False,
+    apply: Annotated[bool, typer.Option("--apply", help="Move the jobs.")] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Choose start times that lower the peak load of each machine or target."""
+    with connected(context) as client:
+        night = request_plan(
+            client,
+            jobs=jobs or [],
+            tag=tag,
+            namespace=namespace or "",
+            hours=hours,
+            pinned=pin or [],
+            measure=measure,
+            peak=peak,
+            include_disabled=include_disabled,
+        )
+        done = client.night.apply({"moves": night["moves"]}) if apply and night["moves"] else None
+    show({**night, "applied": done}, output, [*_lines(night)])
+    if done:
+        for job in done["skipped"]:
+            print_notice(f"{job['job']} was not moved: {job['reason']}")
+        print_notice(f"undo it with: chronosctl insight recommend balance --undo {done['batch']}")
+    if not night["is_feasible"] or (done and done["skipped"]):
+        raise typer.Exit(1)
+
+
+def _lines(night: types.PlannedNight) -> Iterator[str]:
+    if night["moves"]:
+        yield from rows(night["moves"], ("job", "schedule", "window"))
+    if night["git_moves"]:
+        yield from ("Set these fields in Git:", *git_patch(night).splitlines())
+    yield from (f"{title}: {before}, then {after}" for title, before, after in comparison(night))
+    yield from (f"{reason}: {', '.join(names)}" for reason, names in night["notes"].items())
+    yield night["why"]

@@ -1,0 +1,90 @@
+"""API models for plans of start times."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import ApiModel, ResponseModel
+
+
+class NightRequest(ApiModel):
+    """The jobs to plan, which are all by default, and what to plan for."""
+
+    jobs: list[str] = Field(default=[], max_length=5_000)
+    tag: str = ""
+    namespace: str = ""
+    pinned: list[str] = Field(default=[], max_length=5_000, description="Jobs that must not move.")
+    hours: str = Field(
+        default="",
+        description="When jobs may start in their time zones, as in 01:00-05:00. The default is "
+        "each job's window.",
+    )
+    measure: Literal["jobs", "cpu", "memory"] = "jobs"
+    peak: float | None = Field(
+        default=None,
+        gt=0,
+        le=1e6,
+        description="Finish earliest with at most this many jobs, cores or GiB on each machine.",
+    )
+    include_disabled: bool = False
+
+
+class NightMove(ResponseModel):
+    """A job's new start time. A `window` is what remains of the present one."""
+
+    job: str
+    version: int
+    schedule: str
+    window: str
+
+
+class NightMoves(ApiModel):
+    """The moves of a plan to apply."""
+
+    moves: list[NightMove] = Field(max_length=5_000)
+
+
+class NightRun(ResponseModel):
+    """A run in a replayed night, with its use of the measure."""
+
+    job: str
+    machine: str
+    start: str
+    end: str
+    load: float
+
+
+class ReplayedNights(ResponseModel):
+    """How the last four weeks would have gone."""
+
+    peaks: dict[str, float]
+    """The highest peak of each machine or target."""
+    deadlines: dict[str, float]
+    """The share of nights in which each alert rule's deadline was met."""
+    runs: list[NightRun]
+    """The runs of the night that is now the busiest of the week."""
+
+
+class PlannedNight(ResponseModel):
+    """Proposed start times. If there are none, `why` has the reason."""
+
+    moves: list[NightMove]
+    git_moves: list[NightMove]
+    """The moves of jobs that are managed in Git, which you make in their files."""
+    why: str
+    is_feasible: bool
+    notes: dict[str, list[str]]
+    """The jobs that stay in place or are left out, by reason."""
+    before: ReplayedNights
+    after: ReplayedNights
+
+
+class NightOutcome(ResponseModel):
+    """The highest number of running jobs on each machine or target, for applied moves."""
+
+    predicted: dict[str, float]
+    """From the present schedules, and the durations before the moves."""
+    measured: dict[str, float]
+    """From the second day after the moves, for up to a week."""

@@ -1,0 +1,192 @@
+"""Describes the coming week of some jobs, and of those that they compete with, to the planner."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cache
+from itertools import cycle, pairwise
+from statistics import median
+from typing import Final
+
+from analytics.planning.night import Night, NightJob
+from analytics.planning.problem import SLOTS
+from analytics.planning.replay import DAY, NIGHTS
+from app.api.problems import invalid
+from app.features.advice.plan_schemas import NightRequest
+from app.features.canaries.trials import move_conflicts
+from app.features.notifications.rules import deadlines, rules_of
+from app.node.services import Services
+from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
+from engine.core.ids import Instant
+from engine.dispatch.target_names import job_server_name
+from engine.history.queries.job_patterns import recent_spans
+from engine.model.jobs.dependencies import sort_by_dependencies
+from engine.model.jobs.job import Job
+from engine.model.kinds.rule import is_within, span_of
+from engine.timing.moves import find_move
+from engine.timing.shift import moved, times_of_day
+
+FIRES_MAX: Final = SLOTS // 5
+OPTIONS_MAX: Final = 60
+HISTORY_US: Final = 90 * DAY_US
+
+
+def name_of(job: Job) -> str:
+    return f"{job.namespace}/{job.name}"
+
+
+def machine_of(job: Job) -> str:
+    """Return the server that a job calls, or the workers or nodes on which it runs."""
+    return job_server_name(job.spec).removeprefix("command://") or "the nodes"
+
+
+class PlannedWeek:
+    """The coming week, in which each day begins in the longest break between the selected jobs.
+
+    A slot is a minute, or a second if all the selected jobs run every minute.
+
+    Attributes:
+        jobs: by name, the selected jobs and all that affect them, each after its upstream.
+        notes: the jobs that stay in place or are left out, by reason.
+    """
+
+    def __init__(self, services: Services, selected: Sequence[Job], request: NightRequest):
+        self._services, self._request = services, request
+        self._view = view = services.context.view  # other teams' jobs and rules may rely on a job
+        self._selected, now_us = {job.id for job in selected}, services.clock.now_us()
+        schedules, week_us = [*map(view.fires, selected)], SLOTS * MINUTE_US
+        is_rapid = all(fires.count(now_us, now_us + week_us) >= SLOTS for fires in schedules)
+        self.slot_us = SECOND_US if is_rapid else MINUTE_US
+        now = now_us // self.slot_us
+        times = sorted(
+            ((fires.next_after(now_us) or 0) // self.slot_us - now) % DAY for fires in schedules
+        )
+        last, first = max(pairwise([*times, times[0] + DAY]), key=lambda gap: gap[1] - gap[0])
+        self._start_us = (now + (last + first) // 2 % DAY + 1) * self.slot_us
+        self.notes: dict[str, list[str]] = defaultdict(list)
+        self._fires: dict[str, list[Instant]] = {}
+        self._moved, self._find_move = cache(moved), cache(find_move)
+        jobs = {name_of(job): job for job in self._with_competitors(selected)}
+        order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
+        self.jobs = {name: jobs[name] for name in order}
+
+    def instant(self, slot: float) -> Instant:
+        return self._start_us + round(slot * self.slot_us)
+
+    def schedule(self, job: Job, delay: int) -> str:
+        """Return a job's schedule with a delay, or "" if that would lose or add a run."""
+        if delay == 0:
+            return job.spec.schedule
+        timing = self._moved(job.spec.timing, range(24), delay * self.slot_us // SECOND_US)
+        move = timing and self._find_move(job.spec.timing, timing, "", self._start_us)
+        if timing is None or move is None:
+            return ""
+        if job.spec.calendar:
+            move = self._view.move_to(job, timing.text, is_later=delay > 0)
+            return timing.text if move.pairs(self._start_us) else ""
+        return timing.text
+
+    def night(self, known_us: Instant, pinned: set[str]) -> Night:
+        """Return the planner's input, with the durations that were known at a time."""
+        ids, measure = [job.id for job in self.jobs.values()], self._request.measure
+        history = recent_spans(self._services.history, ids, known_us - HISTORY_US, known_us, 200)
+        machines = {machine_of(job) for job in self.jobs.values() if job.id in self._selected}
+        rules = [rule for rule in rules_of(self._services.view) if rule.spec.done_by]
+        jobs = []
+        for name, job in self.jobs.items():
+            spans = [span for span in history[job.id] if span.is_success] or history[job.id]
+            if not spans:
+                self.notes["Assumed to be short, for lack of runs"].append(name)
+            by_night = {-self._slot(span.start_us) // DAY: span.length_us for span in spans}
+            others = cycle([span.length_us for span in spans] or [self.slot_us])
+            lengths = [max(1, by_night.get(ago) or next(others)) for ago in range(NIGHTS)]
+            demands = [1.0] if measure == "jobs" else [getattr(span, measure) for span in spans]
+            if not any(demands):
+                self.notes[f"Not counted, because no run has recorded its {measure}"].append(name)
+            fires, may_move = self._fires[job.id], job.id in self._selected and job.id not in pinned
+            jobs.append(
+                NightJob(
+                    name=name,
+                    fires=[*map(self._slot, fires)],
+                    starts=[self._slot(job.planned_start(fire)) for fire in fires],
+                    delays=self._delays(job, int(median(lengths))) if may_move else [],
+                    durations=[length / self.slot_us for length in lengths],
+                    machine=machine_of(job) if machine_of(job) in machines else "",
+                    demand=median([*filter(None, demands)] or [0]),
+                    semaphores=job.spec.semaphores,
+                    upstream=tuple(filter(self.jobs.get, job.spec.depends_on)),
+                    deadlines={
+                        f"{rule.spec.done_by} ({rule.key.partition('/')[2]})": [
+                            self._slot(deadlines(rule.spec, fire)[2]) for fire in fires
+                        ]
+                        for rule in rules
+                        if rule.covers(job)
+                    },
+                )
+            )
+        if jobs and not any(job.demand for job in jobs):
+            raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
+        permits = {
+            f"{one.namespace}/{one.name}": one.body.get("permits", 1)
+            for one in self._view.resources("semaphore")
+        }
+        used = {name: permits.get(name, 1) for job in jobs for name in job.semaphores}
+        return Night(jobs=jobs, permits=used, peak=self._request.peak)
+
+    def _slot(self, instant: Instant) -> int:
+        return (instant - self._start_us) // self.slot_us
+
+    def _with_competitors(self, selected: Sequence[Job]) -> Iterator[Job]:
+        shared = {name for job in selected for name in (machine_of(job), *job.spec.semaphores)}
+        pending = [*selected] + [
+            job
+            for job in self._services.view.jobs()
+            if job.enabled and not shared.isdisjoint((machine_of(job), *job.spec.semaphores))
+        ]
+        for job in pending:
+            if job.id not in self._fires:
+                pending += filter(None, map(self._services.view.job, job.spec.depends_on))
+                week = self._start_us - 1, self.instant(SLOTS) - 1
+                fires = self._fires[job.id] = self._view.fires(job).between(*week, FIRES_MAX + 1)
+                if len(fires) > FIRES_MAX:
+                    self.notes["Left out, as a steady load"].append(name_of(job))
+                elif fires:
+                    yield job
+                elif job.id in self._selected:
+                    self.notes["Left out, with no run in the coming week"].append(name_of(job))
+
+    def _delays(self, job: Job, length_us: int) -> list[int]:
+        """Return the delays that a job's hours and its other constraints allow."""
+        times, spec = times_of_day(job.spec.timing), job.spec
+        reasons = {
+            "the schedule is not a single cron expression": not times or spec.schedule_inputs,
+            "other jobs wait for them": self._view.waited_for_by(job.id),
+            "a canary or trial is in progress": self._view.canary(job.id),
+            "this cluster alone does not decide when they run": spec.runs_elsewhere
+            or spec.region_config,
+            "they have no window, and no hours were given": not (
+                spec.window_us or self._request.hours
+            ),
+        }
+        reason = next(filter(reasons.get, reasons), "")
+        candidates = self._candidates(job, times) if times and not reason else []
+        delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
+        if not any(delays):
+            reason = reason or "no other time of the same day is allowed"
+            self.notes[f"Not moved, because {reason}"].append(name_of(job))
+        return delays if any(delays) else []
+
+    def _candidates(self, job: Job, times_s: list[int]) -> list[int]:
+        delays: Sequence[int] = range(job.spec.window_us // self.slot_us + 1)
+        if self._request.hours:
+            span, minutes = span_of(self._request.hours), [time // 60 for time in times_s]
+            delays = range(-minutes[0], DAY - minutes[-1])
+            delays = [d for d in delays if all(is_within(at + d, span) for at in minutes)]
+        step = next(n for n in (1, 2, 3, 5, 10, 15, 30) if len(delays) <= n * OPTIONS_MAX + 1)
+        return [delay for delay in delays if delay % step == 0]
+
+    def _allows(self, job: Job, delay: int, length_us: int) -> bool:
+        pairs = [(fire, fire + delay * self.slot_us) for fire in self._fires[job.id][:NIGHTS]]
+        conflicts = move_conflicts(self._view, job, pairs, length_us, 0)
+        return bool(self.schedule(job, delay)) and not any(conflicts)

@@ -1,0 +1,149 @@
+"""The view that plans the start times of a night, and applies the plan."""
+
+from __future__ import annotations
+
+from functools import partial
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, Final
+
+import streamlit as st
+
+from analytics.charts.night_figure import night_figure
+from app.console.session import Console
+from app.console.table import Column, Link, table, text
+from app.console.widgets.button_keys import subject_key
+from app.console.widgets.explore import explore
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card, confirm_button
+from app.features.advice.plan_calls import comparison, git_patch, request_plan
+from engine.core.english import counted
+from pages.advice.balancing import flash_result, undoable_batches
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+MEASURES: Final = {"jobs": "Running jobs", "cpu": "CPU cores", "memory": "Memory in GiB"}
+_PLANNED: Final = "night_plan"
+"""Session key of the latest request with its plan, which takes seconds to make."""
+
+
+def night_plan(console: Console) -> None:
+    """Show the form, the plan, and the plans that were applied."""
+    fields, is_submitted = _form(console)
+    if is_submitted:
+        with st.spinner("Planning, which takes up to half a minute"):
+            st.session_state[_PLANNED] = (
+                fields,
+                console.attempt(partial(request_plan, console.client, **fields)),
+            )
+    planned_for, plan = st.session_state.get(_PLANNED, (None, None))
+    if plan and planned_for == fields:
+        _picture(console, plan, MEASURES[fields["measure"]])
+        _moves(console, plan)
+    undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
+
+
+def _form(console: Console) -> tuple[dict[str, Any], bool]:
+    listed = console.client.jobs.list(namespace=console.namespace or None, limit=1_000).first()
+    names = sorted(f"{job['namespace']}/{job['name']}" for job in listed["jobs"])
+    tags = [tag["name"] for tag in console.client.list_groups()["tags"]]
+    with st.form("night", border=False):
+        first, second = (
+            st.container(horizontal=True, vertical_alignment="bottom") for _ in range(2)
+        )
+        fields = {
+            "namespace": console.namespace,
+            "jobs": first.multiselect(
+                "Jobs", names, placeholder="All jobs", accept_new_options=True
+            ),
+            "tag": first.selectbox("Tag", tags, None, placeholder="any", width=170) or "",
+            "pinned": first.multiselect(
+                "Pinned jobs", names, placeholder="None", accept_new_options=True
+            ),
+            "hours": second.text_input(
+                "Start between",
+                placeholder="Each job's window",
+                help="Such as 01:00-05:00",
+                width=170,
+            ).strip(),
+            "measure": second.selectbox(
+                "Load", MEASURES, format_func=MEASURES.__getitem__, width=170
+            ),
+            "peak": second.number_input(
+                "Peak",
+                0.1,
+                value=None,
+                placeholder="The lowest",
+                help="With a peak, the plan finishes as early as that allows.",
+                width=170,
+            ),
+            "include_disabled": second.checkbox(
+                "Include disabled jobs", "schedules_off" in st.query_params
+            ),
+        }
+        return fields, second.form_submit_button("Plan", type="primary")
+
+
+def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
+    if plan["why"]:
+        (st.info if plan["is_feasible"] else st.error)(plain(plan["why"]))
+    with st.container(horizontal=True):
+        for title, before, after in comparison(plan):
+            st.metric(plain(title), f"{before} → {after}", border=True, width=250)
+    peaks, runs = plan["before"]["peaks"], plan["before"]["runs"]
+    if machines := sorted(
+        peaks.keys() & {run["machine"] for run in runs}, key=lambda name: -peaks[name]
+    ):
+        with card(
+            "The busiest night", f"with recent durations · times in {console.zone}", key="night"
+        ):
+            machine = st.selectbox("Machine or target", machines) if machines[1:] else machines[0]
+            old, new = (
+                [run for run in side if run["machine"] == machine]
+                for side in (runs, plan["after"]["runs"])
+            )
+            alt = f"The runs on {machine} before and after the moves. The table lists the moves."
+            explore(night_figure(old, new, unit, console.zone), key="night_chart", alt=alt)
+    for reason, names in plan["notes"].items():
+        with st.expander(f"{reason}: {counted(len(names), 'job')}"):
+            st.markdown(plain(", ".join(names)))
+
+
+def _moves(console: Console, plan: types.PlannedNight) -> None:
+    if plan["git_moves"]:
+        st.caption("Set these fields in Git, and do not merge between a day's old and new times.")
+        st.code(git_patch(plan), language="yaml")
+    if not (moves := plan["moves"]):
+        return
+    if all(console.may("job:update", move["job"].partition("/")[0]) for move in moves):
+        effect = "No run is repeated or skipped. You can undo all of these changes together."
+        confirm_button(
+            f"Move {counted(len(moves), 'job')}",
+            subject_key("night", moves),
+            effect,
+            partial(_apply, console, moves),
+        )
+    columns: list[Column[types.NightMove]] = [
+        Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
+        Column("New schedule", itemgetter("schedule")),
+        Column("Window left", itemgetter("window"), is_minor=True),
+    ]
+    table(
+        console,
+        moves,
+        columns,
+        key="moves",
+        noun="job",
+        identify=itemgetter("job", "job"),
+        page_size=20,
+    )
+
+
+def _apply(console: Console, moves: list[types.NightMove]) -> None:
+    done = console.carry_out(
+        subject_key("apply_night", moves),
+        lambda key: console.client.night.apply({"moves": moves}, idempotency_key=key),
+    )
+    if done is not None:
+        del st.session_state[_PLANNED]
+        flash_result(console, done, "moved")

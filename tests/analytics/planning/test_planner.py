@@ -1,0 +1,71 @@
+"""Tests the planner's results by replaying them."""
+
+from analytics.planning.night import Night
+from analytics.planning.planner import plan_night
+from analytics.planning.replay import DAY
+from tests.bench.night_plans import nightly
+
+HOUR = range(0, 60, 10)
+
+
+def plan(jobs, **fields):
+    return plan_night(Night(jobs=jobs, **fields))
+
+
+def alike(count, **fields):
+    return [nightly(f"job-{number}", [10], HOUR, **fields) for number in range(count)]
+
+
+def done_by(minute):
+    return {"morning": [120 + minute + day * DAY for day in range(7)]}
+
+
+def test_the_peak_is_the_least_possible_and_few_jobs_move():
+    result = plan(alike(12))
+    assert (max(result.before.peaks["db"]), max(result.after.peaks["db"])) == (12, 2)
+    assert len(result.delays) == 10
+    assert 1.8 < result.bound <= 2
+
+
+def test_jobs_on_different_machines_or_days_do_not_move():
+    apart = [nightly(name, [10], HOUR, machine=name) for name in "ab"]
+    weekly = [nightly(str(at), [10], HOUR, fires=[at], starts=[at]) for at in (120, 120 + DAY)]
+    assert not plan(apart + weekly).delays
+
+
+def test_a_small_gain_gives_no_plan():
+    assert not plan([nightly("large", [5], demand=20), *alike(1)]).delays
+
+
+def test_dependents_are_spread_out_after_their_upstream():
+    result = plan([nightly("load", [30]), *alike(3, upstream=("load",))])
+    assert sorted(start for _, start, _ in result.after.runs[0]) == [120, 150, 160, 170]
+    assert (max(result.before.peaks["db"]), len(result.delays)) == (3, 2)
+
+
+def test_a_deadline_holds_for_slow_runs():
+    urgent = nightly("urgent", [5, 5, 5, 25], HOUR, deadlines=done_by(30))
+    result = plan([nightly("fixed", [20]), urgent, *alike(3)])
+    assert result.delays
+    assert "urgent" not in result.delays
+    assert result.after.deadlines == {"morning": 1}
+
+
+def test_a_semaphore_is_shared_out_so_that_a_deadline_is_met():
+    urgent = nightly("urgent", [10], HOUR, deadlines=done_by(10), semaphores=("lock",))
+    result = plan([*alike(3, semaphores=("lock",)), urgent], permits={"lock": 1})
+    assert (result.before.deadlines["morning"], result.after.deadlines["morning"]) == (0, 1)
+
+
+def test_the_night_ends_earliest_below_a_given_peak():
+    lengths = [30, 30, 20, 20, 20]  # placing the longest first ends ten minutes later
+    result = plan([nightly(str(n), [length], HOUR) for n, length in enumerate(lengths)], peak=2)
+    assert (max(result.after.peaks["db"]), max(result.after.ends)) == (2, 180)
+
+
+def test_conflicting_constraints_are_named():
+    (conflict,) = plan(alike(7, deadlines=done_by(30)), peak=2).conflicts
+    assert conflict.startswith("No plan keeps db at or below 2")
+    assert "the deadline morning" in conflict
+    (conflict,) = plan(alike(1, deadlines=done_by(5))).conflicts
+    assert "job-0 misses the deadline morning" in conflict
