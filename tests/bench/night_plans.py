@@ -2,7 +2,7 @@
 
     python -m tests.bench.night_plans FILE
 
-The durations vary like stretches of the column `runtime` in a CSV file of real runs. Each job is
+The durations vary like real runs, from a CSV file with the columns `job` and `runtime`. Each job is
 scaled to a usual length of 2 to 60 minutes. The planner sees 28 nights, and 28 more test its plan.
 """
 
@@ -24,10 +24,11 @@ def nightly(name, durations, delays=(), **fields):
     return NightJob(name=name, durations=[*map(float, durations)], delays=[*delays], **fields)
 
 
-def generate(rng, count, history):
+def generate(rng, count, histories):
     """Return a night, and the same jobs with the durations of the following nights."""
     seen, unseen, hours = [], [], int(rng.integers(2, 6))
     for number in range(count):
+        history = histories[rng.integers(len(histories))]
         stretch = history[rng.integers(len(history) - 2 * NIGHTS) :][: 2 * NIGHTS]
         durations = stretch / np.median(stretch) * 2 * 30 ** rng.random()
         window = int(rng.choice([0, 60, 60 * hours], p=[0.03, 0.17, 0.8]))
@@ -51,10 +52,10 @@ def mean_peak(night, delays):
     return np.mean(replay(night, delays).peaks["db"])
 
 
-def main(history, counts):
+def main(histories, counts):
     print("jobs, seconds, expected peak, bound; mean peak seen, greedy; unseen, greedy")
     for count in counts:
-        seen, unseen = generate(np.random.default_rng(count), count, history)
+        seen, unseen = generate(np.random.default_rng(count), count, histories)
         began = time.monotonic()
         plan = plan_night(seen)
         figures = [time.monotonic() - began, plan.peak, plan.bound]
@@ -67,4 +68,8 @@ def main(history, counts):
 
 
 if __name__ == "__main__":
-    main(pd.read_csv(sys.argv[1]).runtime.to_numpy(), [*np.linspace(20, 200, 30, dtype=int), 2000])
+    jobs = pd.read_csv(sys.argv[1]).groupby("job").runtime
+    main(
+        [runs.to_numpy() for _, runs in jobs if len(runs) > 2 * NIGHTS],
+        [*np.linspace(20, 200, 30, dtype=int), 2000],
+    )
