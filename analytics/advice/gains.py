@@ -27,9 +27,12 @@ class Gain(NamedTuple):
     time_ms: int = 0
     retries: int = 0
 
+    def scaled(self, factor: float) -> Gain:
+        return Gain(*(round(factor * amount) for amount in self))
+
 
 class Prediction(NamedTuple):
-    """A gain in the next `period_s` seconds, with its 95% range."""
+    """A gain as a rate per 30 days, with its 95% range. It is claimed only for `period_s`."""
 
     gain: Gain = Gain()
     low: Gain = Gain()
@@ -47,7 +50,7 @@ def predict(runs: Runs, saved: NDArray[np.float64], since_us: int) -> Prediction
     period_us = max(1, period_us // unit) * unit
     observed_us = months(runs.only(runs.at_us >= since_us)) * MONTH_US
     scaled = saved * min(EXTRAPOLATION_MAX, period_us / observed_us)
-    gain, low, high = (Gain(*map(round, row)) for row in scaled)
+    gain, low, high = (Gain(*map(round, row)).scaled(MONTH_US / period_us) for row in scaled)
     return Prediction(gain, low, high, int(period_us // SECOND_US))
 
 
@@ -59,16 +62,16 @@ def predict_recurring(runs: Runs, saved: Gain, episodes: int, since_us: int = 0)
 
 
 def measured_gain(
-    runs: Runs, before: NDArray[np.bool_], after: NDArray[np.bool_], run_count: float
+    runs: Runs, before: NDArray[np.bool_], after: NDArray[np.bool_], runs_a_month: float
 ) -> Gain:
-    """Return what a change saves in `run_count` runs, from the runs before and after it."""
+    """Return what a change saves in a month, from the runs before and after it."""
     old, new = runs.only(before), runs.only(after)
     old_ms, new_ms = (side.duration_ms[side.succeeded] for side in (old, new))
     time_ms = float(old_ms.mean() - new_ms.mean()) if len(old_ms) and len(new_ms) else 0.0
     return Gain(
-        failures=round(float(old.failed.mean() - new.failed.mean()) * run_count),
-        time_ms=round(time_ms * run_count),
-        retries=round(float(old.attempts.mean() - new.attempts.mean()) * run_count),
+        failures=round(float(old.failed.mean() - new.failed.mean()) * runs_a_month),
+        time_ms=round(time_ms * runs_a_month),
+        retries=round(float(old.attempts.mean() - new.attempts.mean()) * runs_a_month),
     )
 
 

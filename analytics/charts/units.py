@@ -110,11 +110,15 @@ def describe_gain(row: Mapping[str, Any], field: str = "gain") -> str:
         return f"{ms / 3_600_000:,.1f} h" if ms >= 7_200_000 else milliseconds(ms)
 
     def span(name: str, show: Callable[[int], str] = "{:,}".format) -> str:
-        ends = dict.fromkeys(show(abs(end[name])) for end in row.get(f"{field}_range", ()))
+        ends = dict.fromkeys(show(abs(end[name])) for end in bounds)
         return f" ({' to '.join(ends)})" if len(ends) > 1 else ""
 
-    gain, period_us = row[field], row.get("gain_period_s", 0) * SECOND_US
-    period = f"in {format_duration(period_us)}" if 0 < period_us < 30 * DAY_US else "a month"
+    period_us = row.get("gain_period_s", 0) * SECOND_US or 30 * DAY_US
+    gain, *bounds = (
+        {name: round(rate * period_us / (30 * DAY_US)) for name, rate in rates.items()}
+        for rates in (row[field], *row.get(f"{field}_range", ()))
+    )
+    period = f"in {format_duration(period_us)}" if period_us < 30 * DAY_US else "a month"
     amounts = (
         (gain["failures"], counted(abs(gain["failures"]), "failed run") + span("failures")),
         (gain["time_ms"], f"{time(abs(gain['time_ms']))} of run time{span('time_ms', time)}"),

@@ -15,7 +15,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
         durations: the duration of each recent night's run, the latest first.
         machine: the machine or target whose load it adds to, or "" if that is of no interest.
         demand: how much of the measure a run uses.
-        upstream: the jobs that it waits for, which come earlier in the list and do not move.
+        upstream: the jobs that it waits for, which come earlier in the list.
         deadlines: by name, the time by which each run must have ended.
     """
 
@@ -37,7 +37,7 @@ class Night(Struct, frozen=True, kw_only=True):
     jobs: list[NightJob]
     permits: dict[str, int] = {}
     peak: float | None = None
-    seconds: float = 20.0
+    seconds: float = 12.0
 
 
 class Replay(Struct, frozen=True, kw_only=True):

@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from analytics.planning.problem import TOLERANCE, Floats, Loads, Problem, Task
+from analytics.planning.problem import TOLERANCE, Floats, Loads, Problem, Task, last_option
 
 ROUNDS: Final = 6
 STEEPNESS: Final = 12
@@ -18,30 +18,44 @@ STEEPNESS: Final = 12
 
 def place(problem: Problem, start: list[int] | None = None) -> list[int]:
     """Improve a plan, which by default places the largest tasks first, and undo needless moves."""
-    plan, loads = [*(start or [0] * len(problem.tasks))], problem.loads(start)
-    plans = [start] if start else []
-    order = sorted(problem.movable, key=lambda index: -_pressure(problem.tasks[index]))
+    plan, loads = [*(start or problem.latest_plan())], problem.loads(start)
+    plans, order = [start] if start else [], _order(problem)
     while len(plans) < ROUNDS and plans[-2:] != [plan, plan]:
-        for index in order:
-            task = problem.tasks[index]
-            if plans:
-                task.add_to(loads, plan[index], -1)
-            plan[index] = _best_option(problem, task, loads)
-            task.add_to(loads, plan[index])
+        _place_each(problem, order, plan, loads, is_placed=bool(plans))
         plans.append([*plan])
-    return _with_cheapest_options(problem, min(plans, key=problem.score))
-
-
-def _with_cheapest_options(problem: Problem, plan: list[int]) -> list[int]:
-    """Give each task the cheapest option that raises no peak and exceeds no limit."""
-    plan, loads = [*plan], problem.loads(plan)
+    plan = min(plans, key=problem.score)
+    # With the peaks as limits, each task takes the cheapest option that raises none of them.
     capped = Problem(problem.tasks, {**problem.peaks(plan), **problem.limits})
-    for index in problem.movable:
-        task = problem.tasks[index]
-        task.add_to(loads, plan[index], -1)
-        plan[index] = _best_option(capped, task, loads)
-        task.add_to(loads, plan[index])
+    _place_each(capped, problem.movable, plan, problem.loads(plan), is_placed=True)
     return plan
+
+
+def _place_each(
+    problem: Problem, order: list[int], plan: list[int], loads: Loads, *, is_placed: bool
+) -> None:
+    """Give tasks their best option in turn. Unless `is_placed`, they are not in `loads` yet."""
+    followers = problem.followers()
+    for index in order:
+        task = problem.tasks[index]
+        if is_placed:
+            task.add_to(loads, plan[index], -1)
+        allowed = range(task.first_option(plan), last_option(followers[index], plan) + 1)
+        ranked = _ranked_options(
+            problem, task, loads, is_early=bool(followers[index]) and not is_placed
+        )
+        plan[index] = next(option for option in ranked if option in allowed)
+        task.add_to(loads, plan[index])
+
+
+def _order(problem: Problem) -> list[int]:
+    """Return the movable tasks: chains from their beginning, and then the largest first."""
+    ranks = [
+        (bool(task.follows), _pressure(task), -index) for index, task in enumerate(problem.tasks)
+    ]
+    for index, task in reversed([*enumerate(problem.tasks)]):
+        for earlier in task.follows:
+            ranks[earlier] = max(ranks[earlier], ranks[index])
+    return sorted(problem.movable, key=ranks.__getitem__, reverse=True)
 
 
 def _pressure(task: Task) -> float:
@@ -50,7 +64,8 @@ def _pressure(task: Task) -> float:
     return float(size / (1 + np.ptp(task.starts[:, 0])))
 
 
-def _best_option(problem: Problem, task: Task, loads: Loads) -> int:
+def _ranked_options(problem: Problem, task: Task, loads: Loads, *, is_early: bool) -> list[int]:
+    """Return a task's options, the best first. Of equal ones, that is the cheapest or earliest."""
     excess: Floats = np.zeros(len(task.costs))
     crowding = excess.copy()
     for name, profile in task.usage.items():
@@ -60,4 +75,5 @@ def _best_option(problem: Problem, task: Task, loads: Loads) -> int:
         else:
             weights = np.exp(STEEPNESS * (after / after.max() - 1))
             crowding += (weights * profile).sum(axis=(1, 2)) / profile.sum()
-    return int(np.lexsort((task.costs, crowding.round(9), excess.round(9)))[0])
+    ties = task.starts[:, 0] if is_early else task.costs
+    return [*map(int, np.lexsort((ties, crowding.round(9), excess.round(9))))]

@@ -29,11 +29,17 @@ class Task:
         starts: a row for each option, with the slots in which the job's runs then start.
         costs: the cost of each option.
         usage: how much of each resource a run uses in each slot after its start.
+        follows: for the index of an earlier task, and each of that task's options, the first option
+            that this task may then take. Options are ordered by time.
     """
 
     starts: Slots
     costs: Floats
     usage: Mapping[str, Floats]
+    follows: Mapping[int, Slots] = field(default_factory=dict)
+
+    def first_option(self, plan: Sequence[int]) -> int:
+        return max((int(first[plan[index]]) for index, first in self.follows.items()), default=0)
 
     def slots(self, resource: str, options: int | slice = slice(None)) -> Slots:
         """Return the slots in which a resource is used, by option, run and time since its start."""
@@ -58,6 +64,21 @@ class Problem:
         """The indexes of the tasks that have a choice."""
         return [index for index, task in enumerate(self.tasks) if len(task.costs) > 1]
 
+    def followers(self) -> dict[int, dict[int, Slots]]:
+        """Return the inverse of the tasks' `follows`."""
+        found: dict[int, dict[int, Slots]] = defaultdict(dict)
+        for index, task in enumerate(self.tasks):
+            for earlier, first in task.follows.items():
+                found[earlier][index] = first
+        return found
+
+    def latest_plan(self) -> list[int]:
+        """Return each task's last option that leaves its followers one, or -1 if none does."""
+        plan, followers = [len(task.costs) - 1 for task in self.tasks], self.followers()
+        for index in sorted(followers, reverse=True):
+            plan[index] = last_option(followers[index], plan)
+        return plan
+
     def loads(self, plan: Sequence[int] | None = None) -> Loads:
         """Return the use of each resource by slot. Without a plan, only fixed tasks count."""
         loads: Loads = defaultdict(lambda: np.zeros(SLOTS))
@@ -80,3 +101,9 @@ class Problem:
         peaks = sum(peak for name, peak in self.peaks(plan).items() if name not in self.limits)
         costs = sum(task.costs[option] for task, option in zip(self.tasks, plan, strict=True))
         return len(self.exceeded(plan)), peaks + costs
+
+
+def last_option(followers: Mapping[int, Slots], plan: Sequence[int]) -> int:
+    """Return the last option of a task with which its followers can keep theirs."""
+    counts = (int((first <= plan[index]).sum()) for index, first in followers.items())
+    return min(counts, default=SLOTS) - 1

@@ -6,6 +6,7 @@ There is a binary variable for each option of a task, and a continuous one for e
 from __future__ import annotations
 
 import time
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -13,7 +14,7 @@ from scipy import sparse
 from scipy.optimize import Bounds, LinearConstraint, milp
 
 from analytics.planning.placement import place
-from analytics.planning.problem import SLOTS, Floats, Problem
+from analytics.planning.problem import SLOTS, Floats, Problem, Slots
 
 OPTIONS_MAX: Final = 30_000
 """With more, HiGHS does not get beyond preparing the problem."""
@@ -59,23 +60,23 @@ def solve(problem: Problem, seconds: float) -> Solution:
 
 
 def _rounded(problem: Problem, values: Floats) -> list[int]:
-    plan = [0] * len(problem.tasks)
+    plan = problem.latest_plan()
     for index in problem.movable:
         own, values = np.split(values, [len(problem.tasks[index].costs)])
-        plan[index] = int(own.argmax())
+        plan[index] = int(
+            np.clip(own.argmax(), problem.tasks[index].first_option(plan), plan[index])
+        )
     return plan
 
 
 def _constraints(problem: Problem, names: list[str]) -> list[Any]:
-    """Return that each task takes one option, and that no slot's load exceeds its peak."""
+    """Return that each task takes one option, in order, and that no load exceeds its peak."""
     tasks, fixed = [problem.tasks[index] for index in problem.movable], problem.loads()
     firsts = np.cumsum([0, *(len(task.costs) for task in tasks)])
     count, width = firsts[-1], firsts[-1] + len(names)
     choices = sparse.csr_array((np.ones(count), np.arange(count), firsts), (len(tasks), width))
-    constraints, fingerprint = (
-        [LinearConstraint(choices, 1, 1)],
-        np.random.default_rng(0).random(width),
-    )
+    constraints = [LinearConstraint(choices, 1, 1), _order_constraint(problem, firsts, width)]
+    fingerprint = np.random.default_rng(0).random(width)
     for peak, name in enumerate(names, count):
         is_start = np.zeros(SLOTS, bool)  # a load only rises when a run starts
         for task in problem.tasks:
@@ -92,3 +93,20 @@ def _constraints(problem: Problem, names: list[str]) -> list[Any]:
         kept = order[np.unique((matrix @ fingerprint)[order], return_index=True)[1]]
         constraints.append(LinearConstraint(matrix[kept], ub=-fixed[name][kept]))
     return constraints
+
+
+def _order_constraint(problem: Problem, firsts: Slots, width: int) -> LinearConstraint:
+    columns = dict(zip(problem.movable, pairwise(firsts), strict=True))
+    rows = [
+        {earlier: first, index: -np.arange(len(task.costs))}
+        for index, task in enumerate(problem.tasks)
+        for earlier, first in task.follows.items()
+    ]
+    matrix, limits = sparse.lil_array((len(rows), width)), np.zeros(len(rows))
+    for number, row in enumerate(rows):
+        for index, values in row.items():
+            if index in columns:
+                matrix[number, slice(*columns[index])] = values
+            else:
+                limits[number] -= values[0]
+    return LinearConstraint(matrix.tocsr(), ub=limits)

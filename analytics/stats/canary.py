@@ -215,7 +215,9 @@ def trial_verdict(canary: Canary, table: pa.Table) -> tuple[bool, str] | None:
         return True, results
     if (holds is False or not claim) and not chances:
         return False, f"the new time is no better ({results})"
-    is_over = rounds >= (CLAIM_ROUNDS_MAX if claim and holds is not False else 2)
+    tested = min(side.runs for side in _claimed_sides(table))
+    lacks_runs = claim and holds is not False and tested < 2 * canary.rule.good_runs
+    is_over = rounds >= (CLAIM_ROUNDS_MAX if lacks_runs else 2)
     return (
         (False, f"the trial could not tell which time is better ({results})") if is_over else None
     )

@@ -11,6 +11,7 @@ from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import confirm_button
+from app.features.advice.plan_calls import outcome_lines
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ def _apply(
     )
 
 
-def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
+def undoable_batches(console: Console, plan: types.BalancePlan, measure: Any = "jobs") -> None:
     """Show the batches of moves that can still be undone."""
     for batch in plan["batches"]:
         with st.container(horizontal=True, vertical_alignment="center"):
@@ -64,12 +65,8 @@ def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
                 "Undo", icon=":material/undo:", key=f"undo_{name}"
             ):
                 _undo_batch(console, name)
-        outcome = console.client.night.read(name)
-        for machine, peak in outcome["measured"].items():
-            predicted = outcome["predicted"][machine]
-            st.caption(
-                f"Peak on {plain(machine)}: {peak:g} running jobs, and {predicted:g} predicted."
-            )
+        if outcome := console.attempt(partial(console.client.night.read, name, measure=measure)):
+            st.caption("  \n".join(map(plain, outcome_lines(outcome))))
 
 
 def _undo_batch(console: Console, batch: str) -> None:

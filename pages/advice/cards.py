@@ -16,7 +16,7 @@ from app.console.widgets.format import clock, plain
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from app.console.widgets.time_range import ALL_TIME, TimeRange
 from engine.core.english import counted
-from pages.advice import evidence
+from pages.advice.evidence import evidence_chart
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -33,7 +33,7 @@ def recommendation_card(
     """Show one recommendation: the change, its gain and its buttons beside the evidence."""
     name = f"{row['job_id']}_{row['part']}_{row['version']}"
     with st.container(border=True, key=f"card_recommendation_{name}"):
-        found, chart = row["evidence"], evidence.evidence_chart(row)
+        found, chart = row["evidence"], evidence_chart(row)
         columns = st.columns(COLUMNS if chart and has_details else 1, gap="medium")
         with columns[0], st.container(gap="xsmall"):
             _summary(row)

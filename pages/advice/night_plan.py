@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
+from zoneinfo import ZoneInfo
 
 import streamlit as st
 
@@ -40,7 +41,9 @@ def night_plan(console: Console) -> None:
     if plan and planned_for == fields:
         _picture(console, plan, MEASURES[fields["measure"]])
         _moves(console, plan)
-    undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
+    undoable_batches(
+        console, console.client.balance.read(namespace=console.namespace or None), fields["measure"]
+    )
 
 
 def _form(console: Console) -> tuple[dict[str, Any], bool]:
@@ -88,7 +91,7 @@ def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
     if plan["why"]:
         (st.info if plan["is_feasible"] else st.error)(plain(plan["why"]))
     with st.container(horizontal=True):
-        for title, before, after in comparison(plan):
+        for title, before, after in comparison(plan, ZoneInfo(console.zone)):
             st.metric(plain(title), f"{before} → {after}", border=True, width=250)
     peaks, runs = plan["before"]["peaks"], plan["before"]["runs"]
     if machines := sorted(
@@ -125,6 +128,7 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         )
     columns: list[Column[types.NightMove]] = [
         Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
+        Column("Schedule", itemgetter("current"), is_minor=True),
         Column("New schedule", itemgetter("schedule")),
         Column("Window left", itemgetter("window"), is_minor=True),
     ]

@@ -74,6 +74,7 @@ insights/recommendations:
     insight recommend job: the tutorial runs the same commands
     insight recommend try: needs the demo company
     job canary get: needs a trial
+    insight recommend plan: needs jobs with a history
     insight recommend balance --undo: needs a crowded schedule
 
 integrations/collaboration:

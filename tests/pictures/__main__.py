@@ -71,6 +71,11 @@ class Camera:
             save_screenshot(self._page.screenshot(), IMAGES / f"{name}-{theme}.png")
 
 
+def plan_night(page: Page) -> None:
+    page.get_by_role("button", name="Plan", exact=True).click()
+    page.get_by_text("The busiest night").wait_for(timeout=60_000)
+
+
 def save_screenshot(png: bytes, file: Path) -> None:
     """Save a screenshot with 256 colours, to keep the file small."""
     image = Image.open(BytesIO(png)).convert("RGB")
@@ -88,7 +93,7 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
     camera.take("import-history", "import_wizard", upload_history)
     camera.take("pauses", "pauses", height=760)
     camera.take("calendars", "calendars?calendar_name=munich")
-    camera.take("herd", "schedules?schedules_view=Crowded+minutes&schedules_off=true")
+    camera.take("herd", "schedules?schedules_view=Plan+the+night", plan_night, height=1200)
     camera.take("reports", "reports", height=1300)
     camera.take("costs", "costs?cost_why=true&cost_group=Job", height=1300)
     camera.take("marketplace", "marketplace")

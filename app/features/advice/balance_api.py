@@ -16,6 +16,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.advice.plan_moves import PLAN, batch_versions, check_undo
 from app.features.advice.schemas import (
     BalanceDone,
     BalanceMove,
@@ -40,7 +41,6 @@ from app.writes.job_refs import lookup_job
 from engine.core.clock import DAY_US, MINUTE_US, rfc3339
 from engine.core.durations import format_duration
 from engine.history.queries.job_patterns import (
-    CommentedVersion,
     usual_durations,
     versions_with_comment,
 )
@@ -55,7 +55,7 @@ router = ApiRouter(
 
 USUAL_DAYS: Final = 30
 BATCHES_MAX: Final = 10
-_BATCH: Final = re.compile(r"bal_[0-9a-f]{12}")
+_BATCH: Final = re.compile(r"(bal|plan)_[0-9a-f]{12}")
 _DAY: Final = 1440
 
 SwitchedOff = Annotated[bool, Query(description="Include disabled jobs.")]
@@ -136,7 +136,12 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         for move in moves
     ]
     done = await apply_moves(
-        services.gate, services.view, changes, actor=actor_of(request), request_id=key
+        services.gate,
+        services.view,
+        changes,
+        batch=batch_name(key),
+        actor=actor_of(request),
+        request_id=key,
     )
     moved = {move.job.id for move in moves}
     for name in named or {}:
@@ -149,7 +154,7 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
 
 @router.post(
     "/undo",
-    responses=errors(400, 404, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(BalanceUndo),
 )
 async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
@@ -166,6 +171,8 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         )
     if not (noted := await batch_versions(services, batch)):
         raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
+    if batch.startswith(PLAN):
+        await run_in_threadpool(check_undo, services, noted)
     done = await undo_moves(
         services.gate,
         services.view,
@@ -175,14 +182,6 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         request_id=key,
     )
     return answer(result_document(done))
-
-
-async def batch_versions(services: Services, batch: str) -> list[CommentedVersion]:
-    """Return the job versions that a batch of moves has created."""
-    await catch_up(services)
-    return await run_in_threadpool(
-        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
-    )
 
 
 def _movable_window_us(job: Job) -> int:

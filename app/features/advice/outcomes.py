@@ -34,6 +34,7 @@ TRIAL_PREFIX: Final = "trial: "
 APPLIED_MAX: Final = 25
 MIN_RUNS: Final = 3
 """The runs on each side of a change from which its gain is measured."""
+MONTH_S: Final = 30 * DAY_S
 BASELINE_US: Final = 90 * DAY_US
 _PREDICTION: Final = " (predicted saving in {}: {} failed runs, {} ms, {} retries)"
 _PREDICTED: Final = re.compile(
@@ -48,11 +49,11 @@ def version_comment(
     """Return the comment of a job version, which ends with the gain that is predicted for it."""
     total = map(sum, zip(*(Gain(**row["gain"]) for row in rows), strict=True))
     period_s = min((row["gain_period_s"] for row in rows), default=0)
-    period = "30 days" if period_s == 30 * DAY_S else f"{period_s} s"
+    period = "30 days" if period_s == MONTH_S else f"{period_s} s"
     return (
         prefix
         + "; ".join(filter(None, reasons))
-        + (_PREDICTION.format(period, *total) if rows else "")
+        + (_PREDICTION.format(period, *Gain(*total).scaled(period_s / MONTH_S)) if rows else "")
     )
 
 
@@ -90,8 +91,8 @@ def _outcome(services: Services, job: Job, version: CommentedVersion) -> Applied
     reasons = dict.fromkeys([first["comment"].removeprefix(began), version.comment])
     texts = (_PREDICTED.sub("", text).removeprefix(ADVICE_PREFIX) for text in reasons)
     since_us = from_datetime(datetime.fromisoformat(first["created_at"]))
-    period_s = int((prediction and prediction[1]) or 30 * DAY_S)
-    gain, runs = _measure(services, job, previous["config"], since_us, period_s)
+    period_s = int((prediction and prediction[1]) or MONTH_S)
+    gain, runs = _measure(services, job, previous["config"], since_us)
     return {
         "job_id": job.id,
         "job_name": job.name,
@@ -101,7 +102,9 @@ def _outcome(services: Services, job: Job, version: CommentedVersion) -> Applied
         "at": rfc3339(version.at_us),
         "by": first["created_by"],
         "reason": "; ".join(dict.fromkeys(texts)),
-        "predicted_gain": _document(Gain(*map(int, prediction.groups()[1:])))
+        "predicted_gain": _document(
+            Gain(*map(int, prediction.groups()[1:])).scaled(MONTH_S / period_s)
+        )
         if prediction
         else None,
         "measured_gain": _document(gain) if gain else None,
@@ -111,7 +114,7 @@ def _outcome(services: Services, job: Job, version: CommentedVersion) -> Applied
 
 
 def _measure(
-    services: Services, job: Job, previous: Document, since_us: Instant, period_s: int
+    services: Services, job: Job, previous: Document, since_us: Instant
 ) -> tuple[Gain | None, int]:
     """Return the gain of a change, and the runs since it. A move compares the runs that moved."""
     runs = scheduled_runs(services, job)
@@ -135,7 +138,7 @@ def _measure(
     count = int(np.count_nonzero(after))
     if min(count, int(before.sum())) < MIN_RUNS:
         return None, count
-    return measured_gain(runs, before, after, runs_a_month * period_s / (30 * DAY_S)), count
+    return measured_gain(runs, before, after, runs_a_month), count
 
 
 def _document(gain: Gain) -> RecommendationGain:

@@ -7,20 +7,21 @@ from pathlib import Path
 from typing import Final
 
 from fastapi import Depends
-from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.planning.night import Night, NightPlan, Replay
-from analytics.planning.replay import peak_of, replay
+from analytics.planning.replay import DAY, peak_of, replay
 from app.api.body import read_model
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
-from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.advice.balance_api import batch_versions, result_document
+from app.features.advice.balance_api import result_document
+from app.features.advice.plan_moves import apply_plan, batch_versions
 from app.features.advice.plan_schemas import (
+    Measure,
     NightMove,
     NightMoves,
     NightOutcome,
@@ -28,17 +29,10 @@ from app.features.advice.plan_schemas import (
     PlannedNight,
     ReplayedNights,
 )
-from app.features.advice.planned_week import FIRES_MAX, PlannedWeek
+from app.features.advice.planned_week import FIRES_MAX, PlannedWeek, demand_of
 from app.features.advice.ranking import repository_of
 from app.features.advice.schemas import BalanceDone
-from app.features.canaries.trials import move_obstacle
 from app.features.executions.queries import catch_up
-from app.features.jobs.rescheduling import (
-    StartChange,
-    apply_moves,
-    batch_name,
-    result_from_versions,
-)
 from app.node.context import NodeContext
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
@@ -46,7 +40,7 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import recent_spans
-from engine.model.jobs.job import Job, WindowStart
+from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.rule import span_of
 
@@ -80,25 +74,25 @@ async def plan_night(request: Request) -> Reply[PlannedNight]:
 @router.post("/apply", responses=errors(400, 404, 409, 503), openapi_extra=json_body(NightMoves))
 @needs("job:update")
 async def apply_night(request: Request, key: Key) -> Reply[BalanceDone]:
-    """Apply a plan's moves, unless it is outdated. `POST /api/v1/balance/undo` undoes them."""
-    services, body = services_of(request), await read_model(request, NightMoves)
-    if before := await batch_versions(services, batch_name(key)):
-        return answer(result_document(result_from_versions(batch_name(key), before)))
-    changes = [await run_in_threadpool(_checked, services, move) for move in body.moves]
-    done = await apply_moves(
-        services.gate, services.view, changes, actor=actor_of(request), request_id=key
+    """Apply all of a plan's moves, or none. `POST /api/v1/balance/undo` undoes them."""
+    moves = (await read_model(request, NightMoves)).moves
+    return answer(
+        result_document(await apply_plan(services_of(request), moves, actor_of(request), key))
     )
-    return answer(result_document(done))
 
 
-@router.get("/{batch}", responses=errors(404))
-async def read_night(request: Request, batch: str) -> Reply[NightOutcome]:
+@router.get("/{batch}", responses=errors(400, 404))
+async def read_night(
+    request: Request, batch: str, measure: Measure = "jobs"
+) -> Reply[NightOutcome]:
     """Compare the real peak after a batch of moves with the predicted one."""
     services = services_of(request)
     versions = await batch_versions(services, batch)
     if not (jobs := [job for version in versions if (job := services.view.job(version.job_id))]):
-        raise not_found("batch", batch, "use the bal_... id that apply returned")
-    return fetched(request, await run_in_threadpool(_outcome, services, jobs, versions[0].at_us))
+        raise not_found("batch", batch, "use the ID that applying the plan returned")
+    return fetched(
+        request, await run_in_threadpool(_outcome, services, jobs, versions[0].at_us, measure)
+    )
 
 
 def _one_at_a_time(_node: NodeContext) -> asyncio.Lock:
@@ -122,26 +116,6 @@ def _selected(services: Services, body: NightRequest) -> list[Job]:
     return jobs
 
 
-def _checked(services: Services, move: NightMove) -> StartChange:
-    job, now_us = find_job(services, move["job"]), services.clock.now_us()
-    spec = structs.replace(job.spec, schedule=move["schedule"], window_start=WindowStart.FIXED)
-    obstacle = "it was edited since" if job.version != move["version"] else ""
-    if not obstacle and move["schedule"] != job.spec.schedule:
-        obstacle = move_obstacle(services.context.view, job, spec, 0, now_us)
-    if obstacle:
-        raise Refusal(
-            "CONFLICT", f"nothing was moved, because of {move['job']}: {obstacle}; plan again"
-        )
-    return StartChange(
-        job.id,
-        move["job"],
-        move["version"],
-        move["schedule"],
-        move["window"],
-        "planned with the other jobs of its night",
-    )
-
-
 def _plan_document(
     services: Services, week: PlannedWeek, night: Night, plan: NightPlan
 ) -> PlannedNight:
@@ -150,7 +124,11 @@ def _plan_document(
         job = week.jobs[name]
         window = format_duration(max(0, job.spec.window_us - max(0, delay) * week.slot_us))
         move = NightMove(
-            job=name, version=job.version, schedule=week.schedule(job, delay), window=window
+            job=name,
+            version=job.version,
+            current=job.spec.schedule,
+            schedule=week.schedule(job, delay),
+            window=window,
         )
         (git_moves if repository_of(services.context.view, job) else moves).append(move)
     jobs = {job.name: job for job in night.jobs}
@@ -160,6 +138,9 @@ def _plan_document(
         return {
             "peaks": {machine: max(peaks) for machine, peaks in result.peaks.items()},
             "deadlines": result.deadlines,
+            "end": rfc3339(week.instant(busiest * DAY + max(result.ends)))
+            if any(result.ends)
+            else "",
             "runs": [
                 {
                     "job": name,
@@ -185,18 +166,21 @@ def _plan_document(
     }
 
 
-def _outcome(services: Services, moved: list[Job], at_us: Instant) -> NightOutcome:
-    week = PlannedWeek(services, moved, NightRequest())
+def _outcome(
+    services: Services, moved: list[Job], at_us: Instant, measure: Measure
+) -> NightOutcome:
+    week = PlannedWeek(services, moved, NightRequest(measure=measure))
     night = week.night(at_us, {job.id for job in moved})
     outcome = NightOutcome(predicted={}, measured={})
+    # A move takes effect only after the run whose new time has already passed.
+    switches = (span.until_us for job in moved for span in job.past[-1:])
+    since_us = min(at_us + DAY_US, max(switches, default=at_us) + week.slot_us)
     for machine, peaks in replay(night, {}).peaks.items():
         outcome["predicted"][machine] = max(peaks)
         ids = [week.jobs[job.name].id for job in night.jobs if job.machine == machine]
-        if runs := recent_spans(
-            services.history, ids, at_us + DAY_US, at_us + 8 * DAY_US, FIRES_MAX
-        ):
+        if runs := recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX):
             outcome["measured"][machine] = peak_of(
-                (run.start_us, run.start_us + run.length_us, 1)
+                (run.start_us, run.start_us + run.length_us, demand_of(run, measure))
                 for own in runs.values()
                 for run in own
             )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from datetime import datetime, tzinfo
 from typing import TYPE_CHECKING, Final, cast
 
 from app.sdk.chronos_client.course import data_of
@@ -20,13 +21,27 @@ def request_plan(client: ApiClient, **fields: object) -> types.PlannedNight:
     return cast("types.PlannedNight", data_of(response))
 
 
-def comparison(night: types.PlannedNight) -> Iterator[tuple[str, str, str]]:
+def comparison(
+    night: types.PlannedNight, zone: tzinfo | None = None
+) -> Iterator[tuple[str, str, str]]:
     """Yield each figure's title, and its values before and after the moves."""
     before, after = night["before"], night["after"]
     for name, peak in sorted(before["peaks"].items(), key=lambda pair: -pair[1]):
         yield f"Peak on {name}", f"{peak:.4g}", f"{after['peaks'][name]:.4g}"
+    if before["end"]:
+        old, new = (
+            datetime.fromisoformat(side["end"]).astimezone(zone) for side in (before, after)
+        )
+        yield f"End of the slowest night ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
     for name, share in before["deadlines"].items():
         yield f"Nights done by {name}", f"{share:.0%}", f"{after['deadlines'][name]:.0%}"
+
+
+def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:
+    for machine, predicted in outcome["predicted"].items():
+        real = outcome["measured"].get(machine)
+        measured = "no runs yet" if real is None else f"{real:.4g} measured"
+        yield f"Peak on {machine}: {predicted:.4g} predicted, {measured}"
 
 
 def git_patch(night: types.PlannedNight) -> str:

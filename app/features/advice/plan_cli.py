@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
@@ -11,7 +11,7 @@ from app.cli.conventions import JOB
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected, print_notice
-from app.features.advice.plan_calls import comparison, git_patch, request_plan
+from app.features.advice.plan_calls import comparison, git_patch, outcome_lines, request_plan
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -43,10 +43,20 @@ def plan(
         bool, typer.Option("--include-disabled", help="Also plan disabled jobs.")
     ] = False,
     apply: Annotated[bool, typer.Option("--apply", help="Move the jobs.")] = False,
+    result: Annotated[
+        str,
+        typer.Option(metavar="ID", help="Show the real and the predicted peak of an applied plan."),
+    ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Choose start times that lower the peak load of each machine or target."""
+    if apply and result:
+        raise typer.BadParameter("use only one of them", param_hint="--apply or --result")
     with connected(context) as client:
+        if result:
+            outcome = client.night.read(result, measure=cast(Any, measure))
+            show(outcome, output, [*outcome_lines(outcome)])
+            return
         night = request_plan(
             client,
             jobs=jobs or [],
@@ -61,16 +71,16 @@ def plan(
         done = client.night.apply({"moves": night["moves"]}) if apply and night["moves"] else None
     show({**night, "applied": done}, output, [*_lines(night)])
     if done:
-        for job in done["skipped"]:
-            print_notice(f"{job['job']} was not moved: {job['reason']}")
         print_notice(f"undo it with: chronosctl insight recommend balance --undo {done['batch']}")
-    if not night["is_feasible"] or (done and done["skipped"]):
+    elif night["moves"]:
+        print_notice("add --apply to move these jobs")
+    if not night["is_feasible"]:
         raise typer.Exit(1)
 
 
 def _lines(night: types.PlannedNight) -> Iterator[str]:
     if night["moves"]:
-        yield from rows(night["moves"], ("job", "schedule", "window"))
+        yield from rows(night["moves"], ("job", "current", "schedule", "window"))
     if night["git_moves"]:
         yield from ("Set these fields in Git:", *git_patch(night).splitlines())
     yield from (f"{title}: {before}, then {after}" for title, before, after in comparison(night))

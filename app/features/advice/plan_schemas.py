@@ -8,6 +8,8 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 
+Measure = Literal["jobs", "cpu", "memory"]
+
 
 class NightRequest(ApiModel):
     """The jobs to plan, which are all by default, and what to plan for."""
@@ -21,7 +23,7 @@ class NightRequest(ApiModel):
         description="When jobs may start in their time zones, as in 01:00-05:00. The default is "
         "each job's window.",
     )
-    measure: Literal["jobs", "cpu", "memory"] = "jobs"
+    measure: Measure = "jobs"
     peak: float | None = Field(
         default=None,
         gt=0,
@@ -36,6 +38,7 @@ class NightMove(ResponseModel):
 
     job: str
     version: int
+    current: str
     schedule: str
     window: str
 
@@ -63,6 +66,8 @@ class ReplayedNights(ResponseModel):
     """The highest peak of each machine or target."""
     deadlines: dict[str, float]
     """The share of nights in which each alert rule's deadline was met."""
+    end: str
+    """When the jobs that may move are done in the slowest night, or "" if none may."""
     runs: list[NightRun]
     """The runs of the night that is now the busiest of the week."""
 
@@ -82,9 +87,9 @@ class PlannedNight(ResponseModel):
 
 
 class NightOutcome(ResponseModel):
-    """The highest number of running jobs on each machine or target, for applied moves."""
+    """The peak load of each machine or target, for applied moves."""
 
     predicted: dict[str, float]
     """From the present schedules, and the durations before the moves."""
     measured: dict[str, float]
-    """From the second day after the moves, for up to a week."""
+    """In the week after the moves took effect."""

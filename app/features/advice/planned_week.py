@@ -6,24 +6,27 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cache
 from itertools import cycle, pairwise
-from statistics import median
+from statistics import median, mode
 from typing import Final
 
 from analytics.planning.night import Night, NightJob
 from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
-from app.features.advice.plan_schemas import NightRequest
+from app.features.advice.plan_schemas import Measure, NightRequest
+from app.features.advice.ranking import repository_of
 from app.features.canaries.trials import move_conflicts
 from app.features.notifications.rules import deadlines, rules_of
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.dispatch.target_names import job_server_name
-from engine.history.queries.job_patterns import recent_spans
+from engine.history.queries.job_patterns import RunSpan, recent_spans
+from engine.model.jobs.dependencies import TIMEOUT_US as DEPENDENCY_TIMEOUT_US
 from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Job
 from engine.model.kinds.rule import is_within, span_of
+from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
 from engine.timing.shift import moved, times_of_day
 
@@ -39,6 +42,10 @@ def name_of(job: Job) -> str:
 def machine_of(job: Job) -> str:
     """Return the server that a job calls, or the workers or nodes on which it runs."""
     return job_server_name(job.spec).removeprefix("command://") or "the nodes"
+
+
+def demand_of(run: RunSpan, measure: Measure) -> float:
+    return {"jobs": 1.0, "cpu": run.cpu, "memory": run.memory}[measure] or 0.0
 
 
 class PlannedWeek:
@@ -64,12 +71,14 @@ class PlannedWeek:
         )
         last, first = max(pairwise([*times, times[0] + DAY]), key=lambda gap: gap[1] - gap[0])
         self._start_us = (now + (last + first) // 2 % DAY + 1) * self.slot_us
+        self._busiest = self._slot((now + mode(times)) * self.slot_us) % DAY
         self.notes: dict[str, list[str]] = defaultdict(list)
         self._fires: dict[str, list[Instant]] = {}
         self._moved, self._find_move = cache(moved), cache(find_move)
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
         order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
         self.jobs = {name: jobs[name] for name in order}
+        self._leading = {job.id for job in selected if self._may_lead(job)}
 
     def instant(self, slot: float) -> Instant:
         return self._start_us + round(slot * self.slot_us)
@@ -98,10 +107,8 @@ class PlannedWeek:
             spans = [span for span in history[job.id] if span.is_success] or history[job.id]
             if not spans:
                 self.notes["Assumed to be short, for lack of runs"].append(name)
-            by_night = {-self._slot(span.start_us) // DAY: span.length_us for span in spans}
-            others = cycle([span.length_us for span in spans] or [self.slot_us])
-            lengths = [max(1, by_night.get(ago) or next(others)) for ago in range(NIGHTS)]
-            demands = [1.0] if measure == "jobs" else [getattr(span, measure) for span in spans]
+            lengths = self._lengths(spans)
+            demands = [demand_of(span, measure) for span in spans] or [measure == "jobs"]
             if not any(demands):
                 self.notes[f"Not counted, because no run has recorded its {measure}"].append(name)
             fires, may_move = self._fires[job.id], job.id in self._selected and job.id not in pinned
@@ -113,7 +120,7 @@ class PlannedWeek:
                     delays=self._delays(job, int(median(lengths))) if may_move else [],
                     durations=[length / self.slot_us for length in lengths],
                     machine=machine_of(job) if machine_of(job) in machines else "",
-                    demand=median([*filter(None, demands)] or [0]),
+                    demand=float(median([*filter(None, demands)] or [0])),
                     semaphores=job.spec.semaphores,
                     upstream=tuple(filter(self.jobs.get, job.spec.depends_on)),
                     deadlines={
@@ -128,11 +135,20 @@ class PlannedWeek:
         if jobs and not any(job.demand for job in jobs):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
         permits = {
-            f"{one.namespace}/{one.name}": one.body.get("permits", 1)
-            for one in self._view.resources("semaphore")
+            f"{semaphore.namespace}/{semaphore.name}": semaphore.body.get("permits", 1)
+            for semaphore in self._view.resources("semaphore")
         }
         used = {name: permits.get(name, 1) for job in jobs for name in job.semaphores}
         return Night(jobs=jobs, permits=used, peak=self._request.peak)
+
+    def _lengths(self, spans: list[RunSpan]) -> list[int]:
+        """Return each recent night's duration: that of the run nearest to the busiest time."""
+        nearest_last = sorted(
+            spans, key=lambda span: -abs(self._slot(span.start_us) % DAY - self._busiest)
+        )
+        by_night = {-self._slot(span.start_us) // DAY: span.length_us for span in nearest_last}
+        others = cycle([span.length_us for span in spans] or [self.slot_us])
+        return [max(1, by_night.get(ago) or next(others)) for ago in range(NIGHTS)]
 
     def _slot(self, instant: Instant) -> int:
         return (instant - self._start_us) // self.slot_us
@@ -156,12 +172,32 @@ class PlannedWeek:
                 elif job.id in self._selected:
                     self.notes["Left out, with no run in the coming week"].append(name_of(job))
 
+    def _may_lead(self, job: Job) -> bool:
+        """Return whether all dependents of a job are planned with it, for the same nights."""
+        fires = {self._slot(fire) // DAY: fire for fire in self._fires[job.id]}
+        return all(
+            dependent.id in self._selected
+            and len(fires) == len(self._fires[job.id])
+            and (own := self._fires[dependent.id])
+            and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
+            and (waits := dependent.spec.dependencies)
+            and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
+            and self._conditions(dependent) == self._conditions(job)
+            for dependent in self._view.waited_for_by(job.id)
+        )
+
+    def _conditions(self, job: Job) -> object:
+        """Return what must be equal for the moves of two jobs to take effect together."""
+        spec = job.spec
+        postponed_by = "" if spec.on_closed is ClosedRule.SKIP else spec.calendar
+        return spec.timezone, postponed_by, repository_of(self._view, job)
+
     def _delays(self, job: Job, length_us: int) -> list[int]:
         """Return the delays that a job's hours and its other constraints allow."""
         times, spec = times_of_day(job.spec.timing), job.spec
         reasons = {
             "the schedule is not a single cron expression": not times or spec.schedule_inputs,
-            "other jobs wait for them": self._view.waited_for_by(job.id),
+            "a dependent job is not selected or cannot follow": job.id not in self._leading,
             "a canary or trial is in progress": self._view.canary(job.id),
             "this cluster alone does not decide when they run": spec.runs_elsewhere
             or spec.region_config,
@@ -173,7 +209,7 @@ class PlannedWeek:
         candidates = self._candidates(job, times) if times and not reason else []
         delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
         if not any(delays):
-            reason = reason or "no other time of the same day is allowed"
+            reason = reason or "no other time of the same date is allowed"
             self.notes[f"Not moved, because {reason}"].append(name_of(job))
         return delays if any(delays) else []
 
@@ -181,12 +217,17 @@ class PlannedWeek:
         delays: Sequence[int] = range(job.spec.window_us // self.slot_us + 1)
         if self._request.hours:
             span, minutes = span_of(self._request.hours), [time // 60 for time in times_s]
-            delays = range(-minutes[0], DAY - minutes[-1])
+            # A run keeps its date, and must not get into another night on the way.
+            delays = range(-min(DAY // 2, minutes[0]), min(DAY // 2, DAY - minutes[-1]))
             delays = [d for d in delays if all(is_within(at + d, span) for at in minutes)]
         step = next(n for n in (1, 2, 3, 5, 10, 15, 30) if len(delays) <= n * OPTIONS_MAX + 1)
-        return [delay for delay in delays if delay % step == 0]
+        return [
+            delay
+            for delay in delays
+            if delay in (0, delays[0]) or (times_s[0] // 60 + delay) % step == 0
+        ]
 
     def _allows(self, job: Job, delay: int, length_us: int) -> bool:
         pairs = [(fire, fire + delay * self.slot_us) for fire in self._fires[job.id][:NIGHTS]]
-        conflicts = move_conflicts(self._view, job, pairs, length_us, 0)
+        conflicts = move_conflicts(self._view, job, pairs, length_us, 0, self._leading)
         return bool(self.schedule(job, delay)) and not any(conflicts)

@@ -64,8 +64,8 @@ class RecommendationGain(ResponseModel):
     """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
 
     `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
-    negative value is a cost of the change. With about a week of history or less, the period is
-    the shorter `gain_period_s`.
+    negative value is a cost of the change. These are rates: a short history supports them only
+    for the next `gain_period_s`.
     """
 
     failures: int

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from itertools import pairwise
 from statistics import median
 from typing import TYPE_CHECKING
@@ -18,7 +18,14 @@ if TYPE_CHECKING:
     import pyarrow as pa
 
 
-def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: Instant) -> str:
+def move_obstacle(
+    view: View,
+    job: Job,
+    new: JobSpec,
+    duration_us: int,
+    now_us: Instant,
+    planned: Container[JobId] = (),
+) -> str:
     """Return why a job must not move to the schedule of another spec, or "" if it may.
 
     Args:
@@ -27,6 +34,7 @@ def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: 
         new: the spec with the new schedule.
         duration_us: how long a slow run is expected to take.
         now_us: the current time.
+        planned: as for `move_conflicts`.
     """
     found = find_move(job.spec.timing, new.timing, job.id, now_us)
     if found is None:
@@ -39,7 +47,9 @@ def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: 
     pairs = view.move_to(job, new.schedule, is_later=found.is_later).pairs(now_us)
     if pairs is None:
         return f"the calendar {new.calendar} allows only one of the two times on some days"
-    return next(move_conflicts(view, job, pairs, duration_us + start_delay_us(new), now_us), "")
+    return next(
+        move_conflicts(view, job, pairs, duration_us + start_delay_us(new), now_us, planned), ""
+    )
 
 
 def start_delay_us(spec: JobSpec) -> int:
@@ -48,9 +58,17 @@ def start_delay_us(spec: JobSpec) -> int:
 
 
 def move_conflicts(
-    view: View, job: Job, pairs: list[tuple[Instant, Instant]], duration_us: int, now_us: Instant
+    view: View,
+    job: Job,
+    pairs: list[tuple[Instant, Instant]],
+    duration_us: int,
+    now_us: Instant,
+    planned: Container[JobId] = (),
 ) -> Iterator[str]:
-    """Yield why a job's runs must not move from the first time of each pair to the second."""
+    """Yield why a job's runs must not move from the first time of each pair to the second.
+
+    The caller itself keeps the `planned` jobs in order with their dependents.
+    """
     moved = [(old, new) for old, new in pairs if old != new and new > now_us]
     if all(old == new for old, new in pairs):
         yield "both schedules have the same fire times"
@@ -59,12 +77,16 @@ def move_conflicts(
             yield "a run would still be running when the next is due"
     for name in job.spec.depends_on:
         upstream = view.job(name)
-        if upstream and any(view.fires(upstream).count(*sorted(pair)) for pair in moved):
+        if (
+            upstream
+            and upstream.id not in planned
+            and any(view.fires(upstream).count(*sorted(pair)) for pair in moved)
+        ):
             yield f"it would wait for a different run of {name}"
     waits = job.spec.dependencies
     if waits and waits.timeout_us < DEPENDENCY_TIMEOUT_US and any(new < old for old, new in moved):
         yield "it would wait longer for its dependencies, whose timeout may then skip it"
-    for dependent in view.waited_for_by(job.id):
+    for dependent in () if job.id in planned else view.waited_for_by(job.id):
         fires = view.fires(dependent)
         if any(
             fires.count(min(old, new) - 1, (old if new < old else new + duration_us) - 1)

@@ -74,6 +74,7 @@ async def apply_moves(
     view: View,
     moves: Sequence[StartChange],
     *,
+    batch: str,
     actor: str,
     request_id: str,
 ) -> BatchResult:
@@ -81,7 +82,7 @@ async def apply_moves(
 
     The run of the current period is neither repeated nor skipped.
     """
-    done = BatchResult(batch_name(request_id))
+    done = BatchResult(batch)
     for move in moves:
         job = view.job(move.job_id)
         if job is None or job.version != move.version:

@@ -2667,7 +2667,7 @@ class AsyncNight(AsyncAsking):
     async def apply(
         self, document: types.NightMoves, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
-        """Apply a plan's moves, unless it is outdated. `POST /api/v1/balance/undo` undoes them."""
+        """Apply all of a plan's moves, or none. `POST /api/v1/balance/undo` undoes them."""
         result: types.BalanceDone = await self._asks(
             "POST", "/api/v1/night/apply", document=document, key=idempotency_key
         )
@@ -2682,9 +2682,13 @@ class AsyncNight(AsyncAsking):
         )
         return result
 
-    async def read(self, batch: str) -> types.NightOutcome:
+    async def read(
+        self, batch: str, *, measure: Literal["jobs", "cpu", "memory"] | None = None
+    ) -> types.NightOutcome:
         """Compare the real peak after a batch of moves with the predicted one."""
-        result: types.NightOutcome = await self._asks("GET", f"/api/v1/night/{batch}")
+        result: types.NightOutcome = await self._asks(
+            "GET", f"/api/v1/night/{batch}", {"measure": measure}
+        )
         return result
 
 

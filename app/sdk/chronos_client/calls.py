@@ -2635,7 +2635,7 @@ class Night(Asking):
     def apply(
         self, document: types.NightMoves, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
-        """Apply a plan's moves, unless it is outdated. `POST /api/v1/balance/undo` undoes them."""
+        """Apply all of a plan's moves, or none. `POST /api/v1/balance/undo` undoes them."""
         result: types.BalanceDone = self._asks(
             "POST", "/api/v1/night/apply", document=document, key=idempotency_key
         )
@@ -2650,9 +2650,13 @@ class Night(Asking):
         )
         return result
 
-    def read(self, batch: str) -> types.NightOutcome:
+    def read(
+        self, batch: str, *, measure: Literal["jobs", "cpu", "memory"] | None = None
+    ) -> types.NightOutcome:
         """Compare the real peak after a batch of moves with the predicted one."""
-        result: types.NightOutcome = self._asks("GET", f"/api/v1/night/{batch}")
+        result: types.NightOutcome = self._asks(
+            "GET", f"/api/v1/night/{batch}", {"measure": measure}
+        )
         return result
 
 

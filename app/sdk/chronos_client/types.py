@@ -6051,6 +6051,7 @@ class NightMove(TypedDict):
 
     job: str
     version: int
+    current: str
     schedule: str
     window: str
 
@@ -6062,12 +6063,12 @@ class NightMoves(TypedDict):
 
 
 class NightOutcome(TypedDict):
-    """The highest number of running jobs on each machine or target, for applied moves."""
+    """The peak load of each machine or target, for applied moves."""
 
     predicted: dict[str, float]
     """From the present schedules, and the durations before the moves."""
     measured: dict[str, float]
-    """From the second day after the moves, for up to a week."""
+    """In the week after the moves took effect."""
 
 
 class NightRequest(TypedDict):
@@ -7472,8 +7473,8 @@ class RecommendationGain(TypedDict):
     """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
 
     `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
-    negative value is a cost of the change. With about a week of history or less, the period is the
-    shorter `gain_period_s`.
+    negative value is a cost of the change. These are rates: a short history supports them only for
+    the next `gain_period_s`.
     """
 
     failures: int
@@ -8123,6 +8124,8 @@ class ReplayedNights(TypedDict):
     """The highest peak of each machine or target."""
     deadlines: dict[str, float]
     """The share of nights in which each alert rule's deadline was met."""
+    end: str
+    """When the jobs that may move are done in the slowest night, or "" if none may."""
     runs: list[NightRun]
     """The runs of the night that is now the busiest of the week."""
 

@@ -36,5 +36,6 @@ def test_retry_gain_counts_retries_or_failures(failing_every: int, gain: Gain) -
 
 def test_minutes_are_not_extrapolated_to_a_month() -> None:
     runs = Runs.of_values(np.arange(61) * 5_000_000, np.ones(61))
-    gain, low, high, period_s = predict_recurring(runs, Gain(failures=6), 3)
+    *rates, period_s = predict_recurring(runs, Gain(failures=6), 3)
+    gain, low, high = (rate.scaled(period_s / (30 * 86_400)) for rate in rates)
     assert (low.failures, gain.failures, high.failures, period_s) == (5, 24, 69, 1200)

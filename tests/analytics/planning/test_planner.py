@@ -1,5 +1,9 @@
 """Tests the planner's results by replaying them."""
 
+from random import Random
+
+import pytest
+
 from analytics.planning.night import Night
 from analytics.planning.planner import plan_night
 from analytics.planning.replay import DAY
@@ -41,6 +45,28 @@ def test_dependents_are_spread_out_after_their_upstream():
     result = plan([nightly("load", [30]), *alike(3, upstream=("load",))])
     assert sorted(start for _, start, _ in result.after.runs[0]) == [120, 150, 160, 170]
     assert (max(result.before.peaks["db"]), len(result.delays)) == (3, 2)
+
+
+def test_chains_move_as_a_whole():
+    jobs = [nightly(f"{name}1", [10], HOUR) for name in "abcdef"]
+    jobs += [nightly(f"{name}2", [10], HOUR, upstream=(f"{name}1",)) for name in "abcdef"]
+    result = plan(jobs)
+    assert (max(result.before.peaks["db"]), max(result.after.peaks["db"])) == (6, 2)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_no_dependent_fires_before_its_upstream(seed):
+    rng, jobs = Random(seed), []
+    for number in range(10):
+        upstream = tuple(job.name for job in jobs if rng.random() < 0.2)
+        delays = rng.choice([(), HOUR, range(-30, 90, 15)])
+        jobs.append(nightly(str(number), rng.sample(range(1, 20), 3), delays, upstream=upstream))
+    result = plan(jobs, seconds=0.2)
+    assert not result.conflicts
+    for job in jobs:
+        assert all(
+            result.delays.get(name, 0) <= result.delays.get(job.name, 0) for name in job.upstream
+        )
 
 
 def test_a_deadline_holds_for_slow_runs():

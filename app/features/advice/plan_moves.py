@@ -1,0 +1,135 @@
+"""Applies the moves of a plan together, so that every dependent still waits for the same run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from msgspec import structs
+from starlette.concurrency import run_in_threadpool
+
+from app.api.job_lookup import find_job
+from app.api.problems import Refusal
+from app.features.advice.plan_schemas import NightMove
+from app.features.canaries.trials import move_obstacle
+from app.features.executions.queries import catch_up
+from app.features.jobs.rescheduling import (
+    COMMENT_PREFIX,
+    BatchResult,
+    StartChange,
+    apply_moves,
+    batch_name,
+    result_from_versions,
+    undo_moves,
+)
+from app.node.services import Services
+from engine.core.clock import DAY_US
+from engine.core.ids import JobId, sub_request_id
+from engine.history.queries.job_patterns import CommentedVersion, versions_with_comment
+from engine.model.jobs.job import Job, WindowStart
+from engine.timing.moves import CHECKED_FIRES, SplicedSchedule, switch_time
+from engine.timing.schedule import Schedule
+from engine.timing.zones import find_zone
+
+PLAN: Final = "plan"
+"""The start of the ID of a plan's batch."""
+
+
+async def batch_versions(services: Services, batch: str) -> list[CommentedVersion]:
+    """Return the job versions that a batch of moves has created."""
+    await catch_up(services)
+    return await run_in_threadpool(
+        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
+    )
+
+
+async def apply_plan(
+    services: Services, moves: Sequence[NightMove], actor: str, key: str
+) -> BatchResult:
+    """Apply all moves or none. A repeated request completes one that was interrupted."""
+    batch, gate, view = batch_name(key, PLAN), services.gate, services.view
+    applied = _unedited(services, await batch_versions(services, batch))
+    changes = await run_in_threadpool(
+        _checked, services, moves, {version.job_id for version in applied}
+    )
+    done = await apply_moves(gate, view, changes, batch=batch, actor=actor, request_id=key)
+    if done.skipped:
+        versions, undo_key = await batch_versions(services, batch), sub_request_id(key, "undo")
+        await undo_moves(gate, view, versions, batch=batch, actor=actor, request_id=undo_key)
+        raise _conflict(done.skipped[0]["job"], done.skipped[0]["reason"])
+    done.changed += result_from_versions(batch, applied).changed
+    return done
+
+
+def check_undo(services: Services, versions: Sequence[CommentedVersion]) -> None:
+    """Refuse to undo a plan if a dependent would then wait for a different run. Blocks."""
+    former = {
+        version.job_id: services.queries.versions(version.job_id)[1]["config"]["schedule"]
+        for version in _unedited(services, versions)
+    }
+    _check_dependencies(services, former)
+
+
+def _unedited(services: Services, versions: Sequence[CommentedVersion]) -> list[CommentedVersion]:
+    return [
+        version
+        for version in versions
+        if (job := services.view.job(version.job_id)) and job.version == version.version
+    ]
+
+
+def _checked(
+    services: Services, moves: Sequence[NightMove], applied: set[JobId]
+) -> list[StartChange]:
+    jobs = [find_job(services, move["job"]) for move in moves]
+    planned, now_us, changes = {job.id for job in jobs}, services.clock.now_us(), []
+    for job, move in zip(jobs, moves, strict=True):
+        if job.id in applied:
+            continue
+        spec = structs.replace(job.spec, schedule=move["schedule"], window_start=WindowStart.FIXED)
+        obstacle = "it was edited since" if job.version != move["version"] else ""
+        if not obstacle and spec.schedule != job.spec.schedule:
+            obstacle = move_obstacle(services.context.view, job, spec, 0, now_us, planned)
+        if obstacle:
+            raise _conflict(move["job"], f"{obstacle}; plan again")
+        note = "planned with the other jobs of its night"
+        changes.append(
+            StartChange(job.id, move["job"], job.version, spec.schedule, move["window"], note)
+        )
+    if not applied:
+        _check_dependencies(services, {change.job_id: change.schedule for change in changes})
+    return changes
+
+
+def _check_dependencies(services: Services, schedules: Mapping[JobId, str]) -> None:
+    """Check that each dependent keeps its upstream runs, also in the night of the change."""
+    view, now_us = services.context.view, services.clock.now_us()
+
+    def moved(job: Job) -> Schedule:
+        old = view.fires(job)
+        if job.id not in schedules:
+            return old
+        new = view.fires_of(structs.replace(job.spec, schedule=schedules[job.id]), job.id)
+        return SplicedSchedule(
+            old, switch_time(old, new, find_zone(job.spec.timezone), now_us), new
+        )
+
+    def awaited(upstream: Schedule, dependent: Schedule) -> list[int]:
+        fires = dependent.between(now_us, now_us + 35 * DAY_US, CHECKED_FIRES)
+        return [upstream.count(now_us, fire) for fire in fires]
+
+    for job in filter(None, map(view.job, schedules)):
+        links = [(job, dependent) for dependent in view.waited_for_by(job.id)]
+        links += [(upstream, job) for upstream in filter(None, map(view.job, job.spec.depends_on))]
+        for link in links:
+            before, after = awaited(*map(view.fires, link)), awaited(*map(moved, link))
+            if any(old != new for old, new in zip(before, after, strict=False)):
+                raise _conflict(
+                    f"{job.namespace}/{job.name}",
+                    "a job of its chain would wait for a different run; try again after tonight's "
+                    "runs, or plan again if one of them was edited",
+                )
+
+
+def _conflict(job: str, reason: str) -> Refusal:
+    return Refusal("CONFLICT", f"nothing was moved, because of {job}: {reason}")

@@ -1,0 +1,66 @@
+"""Plans nights through the API, and judges them by the requests that the target receives."""
+
+import pytest
+
+from tests.kit.pipeline import open_pipeline
+
+
+@pytest.fixture
+async def pipeline(tmp_path):
+    async with open_pipeline(tmp_path) as opened:
+        yield opened
+
+
+async def planned_chains(pipeline, hours):
+    for name in "abc":
+        await pipeline.add(f"{name}1", "0 2 * * *")
+        await pipeline.add(f"{name}2", "0 2 * * *", dependencies=[f"{name}1"])
+    return {"moves": (await pipeline.call("night/plan", {"hours": hours}))["moves"]}
+
+
+@pytest.mark.parametrize("hours", ["00:30-01:30", "03:00-04:00"])
+async def test_chains_keep_their_order_and_days_through_a_plan_and_its_undo(pipeline, hours):
+    done = await pipeline.call("night/apply", await planned_chains(pipeline, hours))
+    assert len(done["changed"]) == 6
+    pipeline.run_until("12 12:00")
+    assert (await pipeline.call(f"night/{done['batch']}"))["measured"]
+    await pipeline.call("balance/undo", {"batch": done["batch"]})
+    pipeline.run_until("13 12:00")
+    for name in "abc":
+        expected = [f"{name}{step}/{day}" for day in (11, 12, 13) for step in (1, 2)]
+        assert [request for request in pipeline.done if request[0] == name] == expected
+
+
+async def test_a_plan_waits_if_only_the_dependent_could_still_move_tonight(pipeline):
+    await pipeline.add_chain()
+    move = {"version": 1, "current": "", "window": "0s"}
+    times = {"extract": "0 1 * * *", "load": "30 1 * * *"}
+    body = {"moves": [move | {"job": job, "schedule": text} for job, text in times.items()]}
+    pipeline.run_until("11 01:15")
+    assert "after tonight" in (await pipeline.call("night/apply", body, status=409))["message"]
+    pipeline.run_until("11 07:00")
+    await pipeline.call("night/apply", body)
+
+
+async def test_an_undo_does_not_tear_a_chain_apart(pipeline):
+    done = await pipeline.call("night/apply", await planned_chains(pipeline, "03:00-04:00"))
+    await pipeline.call("jobs/default/a1", {"timeout": "1h"}, method="PATCH")
+    await pipeline.call("balance/undo", {"batch": done["batch"]}, status=409)
+
+
+async def test_a_refused_move_undoes_the_others(pipeline):
+    body = await planned_chains(pipeline, "03:00-04:00")
+    body["moves"][-1]["window"] = "soon"
+    await pipeline.call("night/apply", body, status=409)
+    assert {job.spec.schedule for job in pipeline.view.jobs()} == {"0 2 * * *"}
+
+
+async def test_jobs_stay_in_their_own_night_and_before_their_deadline(pipeline):
+    for name in "abcd":
+        await pipeline.add(name, "0 0 * * *")
+    await pipeline.call("channels", {"name": "ops", "address": "https://target.test/"})
+    await pipeline.call("rules", {"name": "morning", "channels": ["ops"], "done_by": "00:03"})
+    plan = await pipeline.call("night/plan", {"hours": "23:30-00:30", "pinned": ["a"]})
+    assert {move["schedule"] for move in plan["moves"]} == {"1 0 * * *"}
+    assert "default/a" not in {move["job"] for move in plan["moves"]}
+    assert [*plan["after"]["deadlines"].values()] == [1]
