@@ -10,9 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from analytics.advice.comparison import (
-    Effect,
-)
+from analytics.advice.comparison import Effect
 from analytics.advice.gains import Prediction, predict
 from analytics.advice.job_history import JobHistory, Mask
 from engine.core.clock import SECOND_US, rfc3339

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from datetime import datetime
 from itertools import accumulate
+from operator import itemgetter
 
 from analytics.charts.clock import chart_clock_for
 from analytics.charts.colors import ACCENT, GREY, translucent
@@ -14,25 +15,18 @@ from analytics.charts.parts import Figure, Json, escape_for_plotly, layout
 
 def night_figure(before: Sequence[Json], after: Sequence[Json], unit: str, zone: str) -> Figure:
     """Build the figure from one machine's runs."""
-    pairs = zip(
-        *(sorted(runs, key=lambda run: run["job"]) for runs in (before, after)), strict=True
-    )
-    changed = [run for old, new in pairs if old != new for run in (old, new)] or before
-    ends = min(run["start"] for run in changed), max(run["end"] for run in changed)
+    ends = _shown_period(before, after)
     clock, traces = chart_clock_for(ends, zone), list[Figure]()
-    rows = {job: row for row, job in enumerate(dict.fromkeys(run["job"] for run in after))}
-    for name, runs, color, axis in (("now", before, GREY, "y3"), ("planned", after, ACCENT, "y2")):
-        steps: dict[datetime, float] = defaultdict(float)
-        spans = [[datetime.fromisoformat(run[end]) for end in ("start", "end")] for run in runs]
-        for run, (start, end) in zip(runs, spans, strict=True):
-            steps[start] += run["load"]
-            steps[end] -= run["load"]
+    shown = [run for run in (*after, *before) if run["end"] >= ends[0] and run["start"] <= ends[1]]
+    rows = {job: row for row, job in enumerate(dict.fromkeys(run["job"] for run in shown))}
+    for name, every, color, axis in (("now", before, GREY, "y3"), ("planned", after, ACCENT, "y2")):
+        runs, loads = [run for run in every if run["job"] in rows], _loads(every)
         bars = {
             "type": "bar",
             "orientation": "h",
             "yaxis": axis,
             "base": [clock.position(run["start"]) for run in runs],
-            "x": [1000 * (end - start).total_seconds() for start, end in spans],
+            "x": [1000 * (_time(run, "end") - _time(run)).total_seconds() for run in runs],
             "y": [rows[run["job"]] for run in runs],
             "hovertext": [escape_for_plotly(run["job"]) for run in runs],
             "hoverinfo": "text",
@@ -43,8 +37,8 @@ def night_figure(before: Sequence[Json], after: Sequence[Json], unit: str, zone:
             "type": "scatter",
             "mode": "lines",
             "name": name,
-            "x": [clock.position(at.isoformat()) for at in sorted(steps)],
-            "y": [round(total, 6) for total in accumulate(steps[at] for at in sorted(steps))],
+            "x": [clock.position(at.isoformat()) for at in loads],
+            "y": [round(load, 6) for load in loads.values()],
             "line": {"color": color, "shape": "hv"},
             "fill": "tozeroy",
             "fillcolor": translucent(color, 0.2),
@@ -57,3 +51,28 @@ def night_figure(before: Sequence[Json], after: Sequence[Json], unit: str, zone:
     frame["yaxis2"] = lanes | {"domain": [0.3, 0.63], "title": {"text": "Planned"}}
     frame["yaxis3"] = lanes | {"domain": [0.67, 1], "title": {"text": "Now"}}
     return {"data": traces, "layout": frame}
+
+
+def _time(run: Json, field: str = "start") -> datetime:
+    return datetime.fromisoformat(run[field])
+
+
+def _loads(runs: Sequence[Json]) -> dict[datetime, float]:
+    """Return the load from each time on at which it changes."""
+    steps: dict[datetime, float] = defaultdict(float)
+    for run in runs:
+        steps[_time(run)] += run["load"]
+        steps[_time(run, "end")] -= run["load"]
+    times = sorted(steps)
+    return dict(zip(times, accumulate(steps[at] for at in times), strict=True))
+
+
+def _shown_period(before: Sequence[Json], after: Sequence[Json]) -> tuple[str, str]:
+    """Return the period that has each moved job's run nearest to the present peak."""
+    loads = _loads(before)
+    peak = max(loads, key=loads.__getitem__)
+    pairs = zip(*(sorted(runs, key=itemgetter("job")) for runs in (before, after)), strict=True)
+    nearest_last = sorted(pairs, key=lambda pair: -abs(_time(pair[0]) - peak))
+    moved = {old["job"]: (old, new) for old, new in nearest_last if old != new}
+    runs = [run for pair in moved.values() for run in pair] or before
+    return min(run["start"] for run in runs), max(run["end"] for run in runs)

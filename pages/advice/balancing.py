@@ -1,4 +1,4 @@
-"""Applies moves that spread out start times, and shows or undoes applied ones."""
+"""Shows applied plans with their real peaks, and undoes them."""
 
 from __future__ import annotations
 
@@ -8,51 +8,14 @@ from typing import TYPE_CHECKING, Any
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import confirm_button
 from app.features.advice.plan_calls import outcome_lines
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def move_button(console: Console, moves: list[types.BalanceMove], switched_off: bool) -> None:
-    """Show the button that applies the moves of the jobs that the user may change."""
-    chosen = [
-        {"id": move["job_id"], "version": move["version"]}
-        for move in moves
-        if console.may("job:update", move["namespace"])
-    ]
-    if chosen:
-        jobs = counted(len(chosen), "job")
-        effect = f"{jobs} will get a new version. You can undo all of these changes together."
-        confirm_button(
-            f"Move {jobs}",
-            subject_key("herd", moves),
-            effect,
-            partial(_move, console, chosen, switched_off),
-        )
-
-
-def _move(console: Console, chosen: list[dict[str, Any]], switched_off: bool) -> None:
-    if (done := _apply(console, chosen, switched_off)) is not None:
-        flash_result(console, done, "moved")
-
-
-def _apply(
-    console: Console, chosen: list[dict[str, Any]], switched_off: bool
-) -> types.BalanceDone | None:
-    return console.carry_out(
-        f"balance_{hash(str(chosen))}",
-        lambda key: console.client.balance.apply(
-            {"jobs": chosen, "switched_off": switched_off}, idempotency_key=key
-        ),
-    )
-
-
-def undoable_batches(console: Console, plan: types.BalancePlan, measure: Any = "jobs") -> None:
+def undoable_batches(console: Console, plan: types.BalancePlan, measure: Any) -> None:
     """Show the batches of moves that can still be undone."""
     for batch in plan["batches"]:
         with st.container(horizontal=True, vertical_alignment="center"):

@@ -8,13 +8,10 @@ import streamlit as st
 
 from app.client.recommendations import group_equal
 from app.console.session import Console
-from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, first_job, offer_history
 from engine.core.english import counted
-from pages.advice import evidence
-from pages.advice.balancing import move_button, undoable_batches
-from pages.advice.cards import COLUMNS, JUST_APPLIED, applied_card, group_card, recommendation_card
+from pages.advice.cards import JUST_APPLIED, applied_card, group_card, recommendation_card
 from pages.jobs.canaries import canary_card
 
 if TYPE_CHECKING:
@@ -93,24 +90,10 @@ def _crowded_minute(console: Console, namespace: str | None) -> bool:
     if with_disabled:  # like the other rows, this one also covers disabled jobs
         plan = console.client.balance.read(namespace=namespace, switched_off=True)
     if plan["moves"]:
-        with st.container(border=True, key="card_recommendation_crowded"):
-            text, chart = st.columns(COLUMNS, gap="medium")
-            with text, st.container(gap="xsmall"):
-                _crowded_minute_summary(plan, with_disabled)
-                move_button(console, plan["moves"], with_disabled)
-            with chart:
-                draw_chart(evidence.busiest_hour(plan), key="peak", height=evidence.HEIGHT_PX)
-    undoable_batches(console, plan)
-    return bool(plan["moves"] or plan["batches"])
-
-
-def _crowded_minute_summary(plan: types.BalancePlan, with_disabled: bool) -> None:
-    before, after = plan["before"], plan["after"]
-    state = " :gray-badge[counting disabled jobs]" if with_disabled else ""
-    st.markdown(f"**{counted(len(plan['moves']), 'job')}**{state}")
-    st.markdown("#### Spread out start times", anchors=False)
-    st.markdown(
-        f"The busiest minute would have :green[**{counted(after['starts'], 'start')}**] instead of "
-        f"{before['starts']:,}."
-    )
-    st.caption("Each job stays within its start window. **Plan the night** has more options.")
+        with st.container(border=True, gap="xsmall", key="card_recommendation_crowded"):
+            state = " :gray-badge[counting disabled jobs]" if with_disabled else ""
+            st.markdown(f"#### Spread out start times{state}", anchors=False)
+            st.markdown(f"{plan['before']['starts']:,} jobs start in the same minute.")
+            options = {"schedules_off": "true"} if with_disabled else {}
+            console.link("Plan the night", "schedules", schedules_view="Plan the night", **options)
+    return bool(plan["moves"])

@@ -1,4 +1,4 @@
-"""Console page for recommendations: the ranked list, one job's analysis and crowded minutes."""
+"""Console page for recommendations: the ranked list, one job's analysis and the night's plan."""
 
 from __future__ import annotations
 
@@ -38,15 +38,15 @@ def render(console: Console) -> None:
         _job_selector(console, ref)
 
 
-def _selected_view() -> str:
-    if st.query_params.get("schedules_view") == "Crowded minutes":  # a link of an earlier release
-        st.session_state["schedules_view"] = VIEWS[1]
+def _selected_view() -> str | None:
+    # It is not bound to the URL, which would drop the name that earlier releases gave the view.
+    is_plan = st.query_params.get("schedules_view", VIEWS[0]) != VIEWS[0]
+    st.session_state["schedules_tab"] = VIEWS[is_plan]
     return st.segmented_control(
         "View",
         VIEWS,
-        default=VIEWS[0],
-        key="schedules_view",
-        bind="query-params",
+        key="schedules_tab",
+        on_change=lambda: st.query_params.update(schedules_view=st.session_state["schedules_tab"]),
         required=True,
         label_visibility="collapsed",
     )
