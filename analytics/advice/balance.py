@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from analytics.planning.placement import place
 from analytics.planning.problem import SLOTS, Problem, Task
-from engine.core.clock import MINUTE_US
+from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.ids import Instant, JobId
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import keeps_window, shifted
@@ -44,6 +44,7 @@ class BalancedJob:
     timing: Timing
     window_us: int
     usual_us: float = 0.0
+    delay_max_us: int = DAY_US
     is_selected: bool = True
     planned_start: Callable[[Instant], Instant] = int
 
@@ -101,11 +102,8 @@ def balance(jobs: Iterable[BalancedJob], start_us: Instant) -> Balance:
     Each move keeps every fire time inside its window, and no peak rises. The solver is not used,
     because the result must be the same when it is applied.
     """
-    everyone, steady, fires = (
-        sorted(jobs, key=lambda job: job.name),
-        0.0,
-        dict[BalancedJob, Counts](),
-    )
+    everyone, steady = sorted(jobs, key=lambda job: job.name), 0.0
+    fires: dict[BalancedJob, Counts] = {}
     week, starts = (start_us - 1, start_us + SLOTS * MINUTE_US - 1), np.zeros(SLOTS, np.int64)
     for job in everyone:
         schedule = schedule_of(job.timing, job.id)
@@ -116,12 +114,13 @@ def balance(jobs: Iterable[BalancedJob], start_us: Instant) -> Balance:
             fires[job] = (times - start_us) // MINUTE_US % SLOTS
             np.add.at(starts, fires[job], 1)
     movable = {job for job in fires if job.is_selected and job.window_us >= MINUTE_US}
-    crowded, delays = (
-        {job for job in movable if starts[fires[job]].max() >= HERD_MIN_STARTS},
-        cache(_delays),
-    )
+    crowded = {job for job in movable if starts[fires[job]].max() >= HERD_MIN_STARTS}
+    delays = cache(_delays)
     options = {
-        job: delays(job.timing, job.window_us if job in crowded else 0, start_us) for job in fires
+        job: delays(
+            job.timing, min(job.window_us, job.delay_max_us) if job in crowded else 0, start_us
+        )
+        for job in fires
     }
     problem = Problem([_task(job, fires[job], [*options[job]]) for job in fires])
     plan, present = place(problem), [0] * len(fires)

@@ -147,6 +147,8 @@ class Claim:
                 saved[:, 0] = values * min(len(runs), runs.failed.sum() / effect.value)
             else:
                 saved[:, 1] = (1 - 1 / values) * runs.duration_ms[runs.succeeded].sum()
+        if self.may_be_weekday:
+            saved[1] = 0
         return predict(self.history.all_runs, saved.clip(0), runs.at_us[0])
 
     def applies(self, shift_s: int) -> Mask:

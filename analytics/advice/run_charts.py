@@ -12,6 +12,7 @@ from msgspec import structs
 from analytics.advice.claims import Cause, Claim, Selection
 from analytics.advice.job_history import DAY_S, JobHistory
 from analytics.charts.colors import ANNOTATION_COLOR, GREY, STATUS_COLOR
+from analytics.charts.units import milliseconds
 from analytics.reports.document import Annotation, Chart, Dots
 from engine.core.clock import SECOND_US
 from engine.timing.zones import find_zone
@@ -23,6 +24,8 @@ _CYCLES: Final = {
     0: ("Date", ""),
 }
 """The title and format of the x axis, by the seconds after which it repeats."""
+_TOP_FACTOR: Final = 4
+"""The axis ends at this multiple of a slow run, so that one outlier does not flatten the rest."""
 _CELLS: Final = (100, 30)
 """The runs in each cell of a grid of this width and height are drawn as one dot."""
 
@@ -81,9 +84,11 @@ def _runs_chart(
         for own, mask, hit in selections
     ]
     at_us, y, layers = np.hstack(columns)
+    top_ms = _TOP_FACTOR * max(np.quantile(y, 0.95), np.median(y[layers == layers.min()]))
+    note = f"Runs over {milliseconds(top_ms)} are drawn at that height." if y.max() > top_ms else ""
     zone = find_zone(history.runs.timezone)
     x = np.array([at + zone.offset_at(int(at)) for at in at_us // SECOND_US])
-    points = np.column_stack([x % cycle_s if cycle_s else x, y])
+    points = np.column_stack([x % cycle_s if cycle_s else x, np.minimum(y, top_ms)])
     cells = np.rint(points * _CELLS / np.maximum(1, np.ptp(points, axis=0)))
     colors, dots = (ANNOTATION_COLOR["competing job"], GREY, STATUS_COLOR["failed"]), []
     for layer in map(int, np.unique(layers)):
@@ -101,6 +106,7 @@ def _runs_chart(
         series={},
         tones=(),
         dots=tuple(dots),
+        note=note,
         x_title=f"{_CYCLES[cycle_s][0]}, {history.runs.timezone}",
         x_format=_CYCLES[cycle_s][1],
     )

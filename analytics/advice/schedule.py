@@ -25,7 +25,7 @@ FEW_HOURS: Final = 6
 REMAINING_OVERLAP_MAX: Final = 0.25
 """The fraction of its overlap with another job that a move may leave."""
 _PROVEN_CHANCE_MAX: Final = 0.001
-_BROKEN_RUNS: Final = 10
+BROKEN_RUNS: Final = 10
 """A job whose latest runs have failed this many times in a row needs a fix, not another time."""
 _TRIED_RUNS: Final = 2
 _LISTED_TIMES_MAX: Final = 3
@@ -111,7 +111,7 @@ def _can_be_avoided(claim: Claim) -> bool:
     if (
         affected.sum() < MIN_RUNS
         or not (affected & is_recent).any()
-        or history.runs.failed[-_BROKEN_RUNS:].all()
+        or history.runs.failed[-BROKEN_RUNS:].all()
     ):
         return False
     if history.job.is_balanced and (claim.neighbour or history).job.is_balanced:

@@ -18,9 +18,11 @@ def night_figure(before: Sequence[Json], after: Sequence[Json], unit: str, zone:
     ends = _shown_period(before, after)
     clock, traces = chart_clock_for(ends, zone), list[Figure]()
     shown = [run for run in (*after, *before) if run["end"] >= ends[0] and run["start"] <= ends[1]]
+    present = {(run["job"], run["start"]) for run in before}
     rows = {job: row for row, job in enumerate(dict.fromkeys(run["job"] for run in shown))}
     for name, every, color, axis in (("now", before, GREY, "y3"), ("planned", after, ACCENT, "y2")):
         runs, loads = [run for run in every if run["job"] in rows], _loads(every)
+        colors = [GREY if (run["job"], run["start"]) in present else color for run in runs]
         bars = {
             "type": "bar",
             "orientation": "h",
@@ -30,7 +32,7 @@ def night_figure(before: Sequence[Json], after: Sequence[Json], unit: str, zone:
             "y": [rows[run["job"]] for run in runs],
             "hovertext": [escape_for_plotly(run["job"]) for run in runs],
             "hoverinfo": "text",
-            "marker": {"color": color, "line": {"color": color, "width": 0.5}},
+            "marker": {"color": colors, "line": {"color": colors, "width": 0.5}},
             "showlegend": False,
         }
         load = {

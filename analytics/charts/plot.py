@@ -32,6 +32,7 @@ CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
 FEW_NAMES, NAMES_MAX = 8, 25
 _SYMBOLS: Final = {
+    "competing job": "circle-open",
     "anomaly": "diamond",
     "incident": "triangle-down",
     "edit": "square",

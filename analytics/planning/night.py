@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from msgspec import Struct
+from typing import NamedTuple
+
+from msgspec import Struct, field
 
 
 class NightJob(Struct, frozen=True, kw_only=True):
@@ -14,7 +16,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
         delays: by how much the fire times may move. Without any, the job stays as it is.
         durations: the duration of each recent night's run, the latest first.
         machine: the machine or target whose load it adds to, or "" if that is of no interest.
-        demand: how much of the measure a run uses.
+        demands: how much of the measure each of those runs used.
         upstream: the jobs that it waits for, which come earlier in the list.
         deadlines: by name, the time by which each run must have ended.
     """
@@ -25,7 +27,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
     durations: list[float]
     machine: str
     delays: list[int] = []
-    demand: float = 1.0
+    demands: list[float] = field(default_factory=lambda: [1.0])
     semaphores: tuple[str, ...] = ()
     upstream: tuple[str, ...] = ()
     deadlines: dict[str, list[int]] = {}
@@ -40,6 +42,13 @@ class Night(Struct, frozen=True, kw_only=True):
     seconds: float = 12.0
 
 
+class ReplayedRun(NamedTuple):
+    job: str
+    start: float
+    end: float
+    load: float
+
+
 class Replay(Struct, frozen=True, kw_only=True):
     """How the recent nights would have gone with some start times.
 
@@ -47,24 +56,29 @@ class Replay(Struct, frozen=True, kw_only=True):
         peaks: for each machine, its peak in each night.
         ends: for each night, when the last run ended that may move.
         deadlines: for each deadline, the share of nights in which it was met.
-        runs: for each night, its runs as job, start and end.
+        runs: the runs of each night of the latest week.
     """
 
     peaks: dict[str, list[float]]
     ends: list[float]
     deadlines: dict[str, float]
-    runs: list[list[tuple[str, float, float]]]
+    runs: list[list[ReplayedRun]]
 
 
 class NightPlan(Struct, frozen=True, kw_only=True):
     """The delays by job, or the constraints that conflict. A small gain gives neither.
 
-    `peak` is the sum of the machines' expected peaks, and `bound` is proven to be the least.
+    Attributes:
+        queued: the jobs that stay in place, because they have to queue for a semaphore anyway.
+        nights_above: the replayed nights in which the plan exceeds the requested peak.
+        peak: the sum of the machines' expected peaks. No plan's is below `bound`.
     """
 
     before: Replay
     after: Replay
     delays: dict[str, int] = {}
     conflicts: list[str] = []
+    queued: list[str] = []
+    nights_above: int = 0
     peak: float = 0.0
     bound: float = 0.0

@@ -23,10 +23,24 @@ def place(problem: Problem, start: list[int] | None = None) -> list[int]:
     while len(plans) < ROUNDS and plans[-2:] != [plan, plan]:
         _place_each(problem, order, plan, loads, is_placed=bool(plans))
         plans.append([*plan])
-    plan = min(plans, key=problem.score)
-    # With the peaks as limits, each task takes the cheapest option that raises none of them.
-    capped = Problem(problem.tasks, {**problem.peaks(plan), **problem.limits})
-    _place_each(capped, problem.movable, plan, problem.loads(plan), is_placed=True)
+    return _without_needless_moves(problem, min(plans, key=problem.score))
+
+
+def _without_needless_moves(problem: Problem, plan: list[int]) -> list[int]:
+    """Give each task its cheapest option, if that raises no peak and exceeds no limit."""
+    loads, followers = problem.loads(plan), problem.followers()
+    limits = {**problem.peaks(plan), **problem.limits}
+    for index in problem.movable:
+        task = problem.tasks[index]
+        task.add_to(loads, plan[index], -1)
+        cheapest = int(task.costs.argmin())
+        fits = all(
+            (loads[name][task.slots(name, cheapest)] + profile).max() <= limits[name] + TOLERANCE
+            for name, profile in task.usage.items()
+        )
+        if fits and task.first_option(plan) <= cheapest <= last_option(followers[index], plan):
+            plan[index] = cheapest
+        task.add_to(loads, plan[index])
     return plan
 
 

@@ -9,7 +9,7 @@ from heapq import heapify, heappop, heappush
 from itertools import accumulate
 from typing import Final
 
-from analytics.planning.night import Night, NightJob, Replay
+from analytics.planning.night import Night, NightJob, Replay, ReplayedRun
 from analytics.planning.problem import SLOTS
 
 WEEKS: Final = 4
@@ -19,39 +19,43 @@ DAY: Final = SLOTS // 7
 
 def replay(night: Night, delays: Mapping[str, int]) -> Replay:
     """Run the planned week several times, each night with the durations of one recent night."""
-    runs: list[list[tuple[str, float, float]]] = [[] for _ in range(NIGHTS)]
-    spans: dict[tuple[str, int], list[tuple[float, float, float]]] = defaultdict(list)
+    runs: list[list[ReplayedRun]] = [[] for _ in range(NIGHTS)]
+    peaks = {job.machine: [0.0] * NIGHTS for job in night.jobs if job.machine}
     met: dict[str, dict[int, bool]] = defaultdict(dict)
     ends = [0.0] * NIGHTS
     for week in range(WEEKS):
+        spans: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         for job, run, start, end in _simulate(night, delays, week):
             day = job.fires[run] // DAY
             index = 7 * week + day
-            spans[job.machine, index].append((start, end, job.demand))
-            runs[index].append((job.name, start, end))
+            load = job.demands[nights_ago(job.fires[run], week) % len(job.demands)]
+            spans[job.machine].append((start, end, load))
+            runs[index].append(ReplayedRun(job.name, start, end, load))
             if job.delays:
                 ends[index] = max(ends[index], end - day * DAY)
             for name, times in job.deadlines.items():
                 met[name][index] = met[name].get(index, True) and end <= times[run]
-    return Replay(
-        peaks={
-            machine: [peak_of(spans[machine, index]) for index in range(NIGHTS)]
-            for machine in sorted({job.machine for job in night.jobs} - {""})
-        },
-        ends=ends,
-        deadlines={name: sum(nights.values()) / len(nights) for name, nights in met.items()},
-        runs=runs[:7],
-    )
+        for machine, nights in peaks.items():
+            for at, load in loads_of(spans[machine]).items():
+                index = 7 * week + int(at // DAY) % 7
+                nights[index] = max(nights[index], load)
+    deadlines = {name: sum(nights.values()) / len(nights) for name, nights in met.items()}
+    return Replay(peaks=peaks, ends=ends, deadlines=deadlines, runs=runs[:7])
 
 
-def peak_of(spans: Iterable[tuple[float, float, float]]) -> float:
-    """Return the highest load of runs that are given as start, end and demand.
+def loads_of(spans: Iterable[tuple[float, float, float]]) -> dict[float, float]:
+    """Return the load after each start and end of runs that are given as start, end and demand.
 
-    >>> peak_of([(0, 2, 1), (1, 3, 5), (2, 4, 2)])
-    7
+    >>> loads_of([(0, 2, 1), (1, 3, 5), (2, 4, 2)])
+    {0: 1, 1: 6, 2: 7, 3: 2, 4: 0}
     """
     steps = sorted(step for start, end, size in spans for step in ((start, size), (end, -size)))
-    return max(accumulate(size for _, size in steps), default=0)
+    return dict(zip((at for at, _ in steps), accumulate(size for _, size in steps), strict=True))
+
+
+def nights_ago(fire: int, week: int) -> int:
+    """Return which recent night a fire time replays. It is one of the same weekday."""
+    return 7 * week + 6 - fire // DAY
 
 
 def awaited_runs(job: NightJob, run: int, jobs: Mapping[str, NightJob]) -> list[tuple[str, int]]:
@@ -85,8 +89,8 @@ def _simulate(
         else:
             full = [key for key in job.semaphores if len(releases[key]) == night.permits[key]]
             start = max([due, *(heappop(releases[key]) for key in full)])
-            nights_ago = 7 * week + 6 - job.fires[run] // DAY  # the same weekday
-            end = ends[name, run] = start + job.durations[nights_ago % len(job.durations)]
+            duration = job.durations[nights_ago(job.fires[run], week) % len(job.durations)]
+            end = ends[name, run] = start + duration
             for key in job.semaphores:
                 heappush(releases[key], end)
             for dependent in waiting.pop((name, run), ()):

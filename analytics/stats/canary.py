@@ -171,15 +171,15 @@ def _claimed_sides(table: pa.Table) -> list[_TrialSide]:
 
 def _trial_results(table: pa.Table) -> str:
     old, new = _claimed_sides(table)
-    scope = "with the other job running at the old time, " * (old.runs + new.runs < len(table))
-    return f"{scope}new time: {new}; old time: {old}"
+    scope = "; only periods with the other job count" * (old.runs + new.runs < len(table))
+    return f"new time: {new}; old time: {old}{scope}"
 
 
 def trial_progress(canary: Canary, table: pa.Table) -> str:
     """Describe a trial's results so far."""
     least = canary.rule.good_runs
     most = least * (CLAIM_ROUNDS_MAX if canary.rule.claim else 2)
-    return f"cannot tell yet ({_trial_results(table)}); judged after {least} to {most} runs at each"
+    return f"cannot tell yet ({_trial_results(table)}); it takes {least} to {most} runs at each"
 
 
 def trial_verdict(canary: Canary, table: pa.Table) -> tuple[bool, str] | None:

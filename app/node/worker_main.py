@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 from pkgutil import resolve_name
 from threading import Thread
-from typing import get_type_hints
+from typing import BinaryIO, get_type_hints
 
 import msgspec
 
@@ -25,6 +25,9 @@ def main() -> None:
     """Serve task requests until standard input closes."""
     Thread(target=exit_when_node_ends, daemon=True).start()
     name, folder, nice = sys.argv[1:]
+    output = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
+    with Path(os.devnull).open("wb") as nowhere:  # HiGHS, for one, prints even if it is told not to
+        os.dup2(nowhere.fileno(), sys.stdout.fileno())
     try:
         gc.disable()  # imported objects live as long as the process, so collecting only costs time
         function = resolve_name(name)
@@ -37,19 +40,19 @@ def main() -> None:
             problems: tuple[Problem, ...] = ()
             try:
                 for result in function(Path(folder), msgspec.json.decode(line, type=request_type)):
-                    write_message(result)
+                    write_message(output, result)
             except InvalidDocument as error:
                 problems = error.problems
-            write_message(problems)
+            write_message(output, problems)
     except Exception as error:
-        write_message(repr(error))
+        write_message(output, repr(error))
         raise
 
 
-def write_message(message: object) -> None:
-    """Write one message to standard output as a line of JSON."""
-    sys.stdout.buffer.write(msgspec.json.encode(message) + b"\n")
-    sys.stdout.buffer.flush()
+def write_message(output: BinaryIO, message: object) -> None:
+    """Write one message as a line of JSON."""
+    output.write(msgspec.json.encode(message) + b"\n")
+    output.flush()
 
 
 def exit_when_node_ends() -> None:

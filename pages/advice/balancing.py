@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
+from app.console.widgets.layout import confirm_button
 from app.features.advice.plan_calls import outcome_lines
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def undoable_batches(console: Console, plan: types.BalancePlan, measure: Any) -> None:
+def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
     """Show the batches of moves that can still be undone."""
     for batch in plan["batches"]:
         with st.container(horizontal=True, vertical_alignment="center"):
@@ -24,11 +25,12 @@ def undoable_batches(console: Console, plan: types.BalancePlan, measure: Any) ->
                 f":gray[{clock(batch['at'], console.zone)}]"
             )
             name = batch["batch"]
-            if console.may("job:update") and st.button(
-                "Undo", icon=":material/undo:", key=f"undo_{name}"
-            ):
-                _undo_batch(console, name)
-        if outcome := console.attempt(partial(console.client.night.read, name, measure=measure)):
+            if console.may("job:update"):
+                effect = "These jobs return to their former start times."
+                confirm_button(
+                    "Undo", name, effect, partial(_undo_batch, console, name), ":material/undo:"
+                )
+        if outcome := console.attempt(partial(console.client.night.read, name)):
             st.caption("  \n".join(map(plain, outcome_lines(outcome))))
 
 

@@ -16,14 +16,13 @@ from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button
-from app.features.advice.plan_calls import comparison, git_patch, request_plan
+from app.features.advice.plan_calls import MEASURES, comparison, git_patch, request_plan
 from engine.core.english import counted
 from pages.advice.balancing import flash_result, undoable_batches
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-MEASURES: Final = {"jobs": "Running jobs", "cpu": "CPU cores", "memory": "Memory in GiB"}
 _PLANNED: Final = "night_plan"
 """Session key of the latest request with its plan, which takes seconds to make."""
 
@@ -41,9 +40,7 @@ def night_plan(console: Console) -> None:
     if plan and planned_for == fields:
         _picture(console, plan, MEASURES[fields["measure"]])
         _moves(console, plan)
-    undoable_batches(
-        console, console.client.balance.read(namespace=console.namespace or None), fields["measure"]
-    )
+    undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
 
 
 def _form(console: Console) -> tuple[dict[str, Any], bool]:
@@ -66,7 +63,7 @@ def _form(console: Console) -> tuple[dict[str, Any], bool]:
             "hours": second.text_input(
                 "Start between",
                 placeholder="Each job's window",
-                help="Such as 01:00-05:00",
+                help="Such as 01:00-05:00, in each job's time zone",
                 width=170,
             ).strip(),
             "measure": second.selectbox(
@@ -92,7 +89,7 @@ def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
         (st.info if plan["is_feasible"] else st.error)(plain(plan["why"]))
     with st.container(horizontal=True):
         for title, before, after in comparison(plan, ZoneInfo(console.zone)):
-            st.metric(plain(title), f"{before} → {after}", border=True, width=250)
+            st.metric(plain(title), f"{before} → {after}", border=True, width="content")
     peaks, runs = plan["before"]["peaks"], plan["before"]["runs"]
     if machines := sorted(
         peaks.keys() & {run["machine"] for run in runs}, key=lambda name: -peaks[name]
@@ -114,7 +111,7 @@ def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
 
 def _moves(console: Console, plan: types.PlannedNight) -> None:
     if plan["git_moves"]:
-        st.caption("Set these fields in Git, and do not merge between a day's old and new times.")
+        st.caption("The plan needs these fields in Git. Do not merge between old and new times.")
         st.code(git_patch(plan), language="yaml")
     if not (moves := plan["moves"]):
         return
@@ -130,6 +127,7 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
         Column("Schedule", itemgetter("current"), is_minor=True),
         Column("New schedule", itemgetter("schedule")),
+        Column("Time zone", itemgetter("timezone"), is_minor=True),
         Column("Window left", itemgetter("window"), is_minor=True),
     ]
     table(

@@ -13,6 +13,7 @@ from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend
 from analytics.advice.preview import DAYS, what_if
 from analytics.advice.preview import Outlook as SimulatedOutlook
 from analytics.advice.retry import recoveries_by_attempt
+from analytics.advice.schedule import BROKEN_RUNS
 from analytics.advice.slots import hours_of_day, score_slots
 from analytics.advice.suspects import MIN_HISTORY
 from analytics.models.runs import Runs
@@ -268,6 +269,9 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
         f"not enough data: {len(runs)} runs, and {MIN_HISTORY} are needed": len(runs) < MIN_HISTORY,
         FAILED: advice.result and advice.result.has_failed,
         STILL_RUNNING: not advice.is_complete,
+        "its latest runs all failed, so it needs a fix rather than another time": runs.failed[
+            -BROKEN_RUNS:
+        ].all(),
         "a canary or trial is in progress": services.view.canary(job.id),
         "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
         f"its trial has ended: {ending}": ending,

@@ -45,6 +45,7 @@ from engine.history.queries.job_patterns import (
     versions_with_comment,
 )
 from engine.model.jobs.job import Document, Job, WindowStart
+from engine.state.view import View
 
 router = ApiRouter(
     prefix="/api/v1/balance",
@@ -191,6 +192,17 @@ def _movable_window_us(job: Job) -> int:
     return spec.window_us if is_fixed else 0
 
 
+def _lead_us(view: View, job: Job, now_us: int) -> int:
+    """Return how far a job can be delayed before a dependent would use its previous run."""
+    leads = (
+        following - fire
+        for dependent in view.waited_for_by(job.id)
+        for fire in view.fires(job).between(now_us, now_us + 35 * DAY_US, 1_000)
+        if (following := view.fires(dependent).next_after(fire - 1))
+    )
+    return min(leads, default=DAY_US)
+
+
 def _plan(services: Services, switched_off: bool, namespace: str | None) -> Balance:
     now = services.clock.now_us()
     usual = usual_durations(services.history, now - USUAL_DAYS * DAY_US)
@@ -201,6 +213,7 @@ def _plan(services: Services, switched_off: bool, namespace: str | None) -> Bala
             version=job.version,
             timing=job.spec.timing,
             window_us=_movable_window_us(job),
+            delay_max_us=_lead_us(services.context.view, job, now),
             is_selected=namespace in (None, job.namespace),
             planned_start=job.planned_start,
             usual_us=usual.get(job.id, 0.0) * 1000,

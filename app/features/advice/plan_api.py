@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from pathlib import Path
 from typing import Final
 
@@ -11,7 +12,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.planning.night import Night, NightPlan, Replay
-from analytics.planning.replay import DAY, peak_of, replay
+from analytics.planning.replay import DAY, NIGHTS, loads_of
 from app.api.body import read_model
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
@@ -19,7 +20,7 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
-from app.features.advice.plan_moves import apply_plan, batch_versions
+from app.features.advice.plan_moves import apply_plan, batch_versions, prediction_of, unedited
 from app.features.advice.plan_schemas import (
     Measure,
     NightMove,
@@ -29,7 +30,7 @@ from app.features.advice.plan_schemas import (
     PlannedNight,
     ReplayedNights,
 )
-from app.features.advice.planned_week import FIRES_MAX, PlannedWeek, demand_of
+from app.features.advice.planned_week import FIRES_MAX, PlannedWeek, demand_of, machine_of
 from app.features.advice.ranking import repository_of
 from app.features.advice.schemas import BalanceDone
 from app.features.executions.queries import catch_up
@@ -38,8 +39,7 @@ from app.node.services import Services
 from app.node.worker_process import WorkerProcess
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
-from engine.core.ids import Instant
-from engine.history.queries.job_patterns import recent_spans
+from engine.history.queries.job_patterns import CommentedVersion, recent_spans
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.rule import span_of
@@ -63,12 +63,12 @@ async def plan_night(request: Request) -> Reply[PlannedNight]:
     selected = _selected(services, body)
     pinned = {find_job(services, ref, body.namespace or None).id for ref in body.pinned}
     await catch_up(services)
-    async with services.context.get(_one_at_a_time):
-        week = await run_in_threadpool(PlannedWeek, services, selected, body)
-        night = await run_in_threadpool(week.night, services.clock.now_us(), pinned)
-        async with WorkerProcess(TASK, NightPlan, Path(), nice=5) as worker:
-            ((plan,),) = [batch async for batch in worker.request(night)]
-    return answer(_plan_document(services, week, night, plan))
+    week = await run_in_threadpool(PlannedWeek, services, selected, body)
+    night = await run_in_threadpool(week.night, pinned)
+    plan = await services.context.get(_Planner).plan(night)
+    return answer(
+        await run_in_threadpool(_plan_document, services, week, night, plan, body.measure)
+    )
 
 
 @router.post("/apply", responses=errors(400, 404, 409, 503), openapi_extra=json_body(NightMoves))
@@ -81,22 +81,30 @@ async def apply_night(request: Request, key: Key) -> Reply[BalanceDone]:
     )
 
 
-@router.get("/{batch}", responses=errors(400, 404))
-async def read_night(
-    request: Request, batch: str, measure: Measure = "jobs"
-) -> Reply[NightOutcome]:
-    """Compare the real peak after a batch of moves with the predicted one."""
+@router.get("/{batch}", responses=errors(404))
+async def read_night(request: Request, batch: str) -> Reply[NightOutcome]:
+    """Compare the real peak after a plan was applied with the predicted one."""
     services = services_of(request)
-    versions = await batch_versions(services, batch)
-    if not (jobs := [job for version in versions if (job := services.view.job(version.job_id))]):
-        raise not_found("batch", batch, "use the ID that applying the plan returned")
-    return fetched(
-        request, await run_in_threadpool(_outcome, services, jobs, versions[0].at_us, measure)
-    )
+    if not (versions := unedited(services, await batch_versions(services, batch))):
+        raise not_found("batch", batch, "use the ID of an applied plan that was not undone")
+    return fetched(request, await run_in_threadpool(_outcome, services, versions))
 
 
-def _one_at_a_time(_node: NodeContext) -> asyncio.Lock:
-    return asyncio.Lock()
+class _Planner:
+    """Makes one plan at a time. It keeps the latest, so that a preview is what gets applied."""
+
+    def __init__(self, _node: NodeContext):
+        self._lock = asyncio.Lock()
+        self._latest: deque[tuple[Night, NightPlan]] = deque(maxlen=4)
+
+    async def plan(self, night: Night) -> NightPlan:
+        async with self._lock:
+            if known := next((plan for other, plan in self._latest if other == night), None):
+                return known
+            async with WorkerProcess(TASK, NightPlan, Path(), nice=5) as worker:
+                ((plan,),) = [batch async for batch in worker.request(night)]
+            self._latest.append((night, plan))
+            return plan
 
 
 def _selected(services: Services, body: NightRequest) -> list[Job]:
@@ -117,7 +125,7 @@ def _selected(services: Services, body: NightRequest) -> list[Job]:
 
 
 def _plan_document(
-    services: Services, week: PlannedWeek, night: Night, plan: NightPlan
+    services: Services, week: PlannedWeek, night: Night, plan: NightPlan, measure: Measure
 ) -> PlannedNight:
     moves, git_moves = list[NightMove](), list[NightMove]()
     for name, delay in sorted(plan.delays.items(), key=lambda pair: pair[::-1]):
@@ -129,6 +137,9 @@ def _plan_document(
             current=job.spec.schedule,
             schedule=week.schedule(job, delay),
             window=window,
+            timezone=job.spec.timezone,
+            measure=measure,
+            peak=max(plan.after.peaks[machine_of(job)]),
         )
         (git_moves if repository_of(services.context.view, job) else moves).append(move)
     jobs = {job.name: job for job in night.jobs}
@@ -147,41 +158,56 @@ def _plan_document(
                     "machine": jobs[name].machine,
                     "start": rfc3339(week.instant(start)),
                     "end": rfc3339(week.instant(end)),
-                    "load": jobs[name].demand,
+                    "load": load,
                 }
-                for name, start, end in result.runs[busiest]
+                for name, start, end, load in result.runs[busiest]
             ],
         }
 
-    can_move = any(job.delays for job in night.jobs)
-    why = "Other start times would gain too little." if can_move else "No job can move."
+    queued = {"Not moved, because they queue for a semaphore at any allowed time": plan.queued}
     return {
+        "measure": measure,
         "moves": moves,
         "git_moves": git_moves,
-        "why": "" if plan.delays else " ".join(plan.conflicts) or why,
+        "why": _explain(night, plan),
         "is_feasible": not plan.conflicts,
-        "notes": week.notes,
+        "notes": week.notes | (queued if plan.queued else {}),
         "before": replayed(plan.before),
         "after": replayed(plan.after),
     }
 
 
-def _outcome(
-    services: Services, moved: list[Job], at_us: Instant, measure: Measure
-) -> NightOutcome:
-    week = PlannedWeek(services, moved, NightRequest(measure=measure))
-    night = week.night(at_us, {job.id for job in moved})
-    outcome = NightOutcome(predicted={}, measured={})
+def _explain(night: Night, plan: NightPlan) -> str:
+    if plan.conflicts:
+        remedy = "raise the peak" if night.peak else "pin the jobs concerned"
+        return " ".join([*plan.conflicts, f"Allow more hours, or {remedy}."])
+    if plan.nights_above:
+        return (
+            f"Slow runs would have exceeded {night.peak:g} in {plan.nights_above} of the last "
+            f"{NIGHTS} nights. Only a semaphore enforces a limit."
+        )
+    if not any(job.delays for job in night.jobs):
+        return "No job can move."
+    return "" if plan.delays else "Other start times would gain too little."
+
+
+def _outcome(services: Services, versions: list[CommentedVersion]) -> NightOutcome:
+    outcome, moved = NightOutcome(measure="jobs", predicted={}, measured={}), []
+    for version in versions:
+        moved.append(find_job(services, version.job_id))
+        if prediction := prediction_of(version):
+            outcome["measure"], outcome["predicted"][machine_of(moved[-1])] = prediction
+    week, at_us = PlannedWeek(services, moved, NightRequest()), versions[0].at_us
     # A move takes effect only after the run whose new time has already passed.
     switches = (span.until_us for job in moved for span in job.past[-1:])
     since_us = min(at_us + DAY_US, max(switches, default=at_us) + week.slot_us)
-    for machine, peaks in replay(night, {}).peaks.items():
-        outcome["predicted"][machine] = max(peaks)
-        ids = [week.jobs[job.name].id for job in night.jobs if job.machine == machine]
-        if runs := recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX):
-            outcome["measured"][machine] = peak_of(
-                (run.start_us, run.start_us + run.length_us, demand_of(run, measure))
-                for own in runs.values()
-                for run in own
-            )
+    for machine in outcome["predicted"]:
+        ids = [job.id for job in week.jobs.values() if machine_of(job) == machine]
+        runs = recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX)
+        if loads := loads_of(
+            (run.start_us, run.start_us + run.length_us, demand_of(run, outcome["measure"]))
+            for own in runs.values()
+            for run in own
+        ):
+            outcome["measured"][machine] = max(loads.values())
     return outcome

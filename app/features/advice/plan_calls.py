@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from datetime import datetime, tzinfo
+from math import isclose
 from typing import TYPE_CHECKING, Final, cast
 
 from app.sdk.chronos_client.course import data_of
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
+MEASURES: Final = {"jobs": "Running jobs", "cpu": "CPU cores", "memory": "Memory in GiB"}
 TIMEOUT_S: Final = 180.0
 
 
@@ -26,13 +28,18 @@ def comparison(
 ) -> Iterator[tuple[str, str, str]]:
     """Yield each figure's title, and its values before and after the moves."""
     before, after = night["before"], night["after"]
-    for name, peak in sorted(before["peaks"].items(), key=lambda pair: -pair[1]):
-        yield f"Peak on {name}", f"{peak:.4g}", f"{after['peaks'][name]:.4g}"
+    machines = sorted(before["peaks"], key=lambda name: -before["peaks"][name])
+    changed = [
+        name for name in machines if not isclose(before["peaks"][name], after["peaks"][name])
+    ]
+    for name in changed or machines[:1]:
+        title = f"{MEASURES[night['measure']]} at the peak on {name}"
+        yield title, f"{before['peaks'][name]:.4g}", f"{after['peaks'][name]:.4g}"
     if before["end"]:
         old, new = (
             datetime.fromisoformat(side["end"]).astimezone(zone) for side in (before, after)
         )
-        yield f"End of the slowest night ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
+        yield f"Last end in the slowest night ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
     for name, share in before["deadlines"].items():
         yield f"Nights done by {name}", f"{share:.0%}", f"{after['deadlines'][name]:.0%}"
 
@@ -41,7 +48,8 @@ def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:
     for machine, predicted in outcome["predicted"].items():
         real = outcome["measured"].get(machine)
         measured = "no runs yet" if real is None else f"{real:.4g} measured"
-        yield f"Peak on {machine}: {predicted:.4g} predicted, {measured}"
+        title = f"{MEASURES[outcome['measure']]} at the peak on {machine}"
+        yield f"{title}: {predicted:.4g} predicted, {measured}"
 
 
 def git_patch(night: types.PlannedNight) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Annotated, Any, cast
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -54,7 +54,7 @@ def plan(
         raise typer.BadParameter("use only one of them", param_hint="--apply or --result")
     with connected(context) as client:
         if result:
-            outcome = client.night.read(result, measure=cast(Any, measure))
+            outcome = client.night.read(result)
             show(outcome, output, [*outcome_lines(outcome)])
             return
         night = request_plan(
@@ -80,9 +80,12 @@ def plan(
 
 def _lines(night: types.PlannedNight) -> Iterator[str]:
     if night["moves"]:
-        yield from rows(night["moves"], ("job", "current", "schedule", "window"))
+        yield from rows(night["moves"], ("job", "current", "schedule", "timezone", "window"))
     if night["git_moves"]:
-        yield from ("Set these fields in Git:", *git_patch(night).splitlines())
+        yield from (
+            "The figures assume that you set these fields in Git:",
+            *git_patch(night).splitlines(),
+        )
     yield from (f"{title}: {before}, then {after}" for title, before, after in comparison(night))
     yield from (f"{reason}: {', '.join(names)}" for reason, names in night["notes"].items())
     yield night["why"]

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Final, cast
 
 from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal
-from app.features.advice.plan_schemas import NightMove
+from app.features.advice.plan_schemas import Measure, NightMove
 from app.features.canaries.trials import move_obstacle
 from app.features.executions.queries import catch_up
 from app.features.jobs.rescheduling import (
@@ -33,6 +34,7 @@ from engine.timing.zones import find_zone
 
 PLAN: Final = "plan"
 """The start of the ID of a plan's batch."""
+_PREDICTION: Final = re.compile(r"predicted peak of (jobs|cpu|memory): (\d+\.\d+)$")
 
 
 async def batch_versions(services: Services, batch: str) -> list[CommentedVersion]:
@@ -48,7 +50,7 @@ async def apply_plan(
 ) -> BatchResult:
     """Apply all moves or none. A repeated request completes one that was interrupted."""
     batch, gate, view = batch_name(key, PLAN), services.gate, services.view
-    applied = _unedited(services, await batch_versions(services, batch))
+    applied = unedited(services, await batch_versions(services, batch))
     changes = await run_in_threadpool(
         _checked, services, moves, {version.job_id for version in applied}
     )
@@ -61,16 +63,22 @@ async def apply_plan(
     return done
 
 
+def prediction_of(version: CommentedVersion) -> tuple[Measure, float] | None:
+    """Return the peak that a plan predicted for a job's machine. Its version's comment has it."""
+    found = _PREDICTION.search(version.comment)
+    return (cast(Measure, found[1]), float(found[2])) if found else None
+
+
 def check_undo(services: Services, versions: Sequence[CommentedVersion]) -> None:
     """Refuse to undo a plan if a dependent would then wait for a different run. Blocks."""
     former = {
         version.job_id: services.queries.versions(version.job_id)[1]["config"]["schedule"]
-        for version in _unedited(services, versions)
+        for version in unedited(services, versions)
     }
     _check_dependencies(services, former)
 
 
-def _unedited(services: Services, versions: Sequence[CommentedVersion]) -> list[CommentedVersion]:
+def unedited(services: Services, versions: Sequence[CommentedVersion]) -> list[CommentedVersion]:
     return [
         version
         for version in versions
@@ -92,7 +100,7 @@ def _checked(
             obstacle = move_obstacle(services.context.view, job, spec, 0, now_us, planned)
         if obstacle:
             raise _conflict(move["job"], f"{obstacle}; plan again")
-        note = "planned with the other jobs of its night"
+        note = f"predicted peak of {move['measure']}: {move['peak']:.2f}"
         changes.append(
             StartChange(job.id, move["job"], job.version, spec.schedule, move["window"], note)
         )

@@ -41,6 +41,10 @@ class NightMove(ResponseModel):
     current: str
     schedule: str
     window: str
+    timezone: str
+    measure: Measure
+    peak: float
+    """The predicted peak of the job's machine or target."""
 
 
 class NightMoves(ApiModel):
@@ -73,8 +77,9 @@ class ReplayedNights(ResponseModel):
 
 
 class PlannedNight(ResponseModel):
-    """Proposed start times. If there are none, `why` has the reason."""
+    """Proposed start times. `why` says why there are none, or warns of an exceeded peak."""
 
+    measure: Measure
     moves: list[NightMove]
     git_moves: list[NightMove]
     """The moves of jobs that are managed in Git, which you make in their files."""
@@ -89,7 +94,7 @@ class PlannedNight(ResponseModel):
 class NightOutcome(ResponseModel):
     """The peak load of each machine or target, for applied moves."""
 
+    measure: Measure
     predicted: dict[str, float]
-    """From the present schedules, and the durations before the moves."""
     measured: dict[str, float]
     """In the week after the moves took effect."""

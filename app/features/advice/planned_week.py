@@ -23,8 +23,8 @@ from engine.core.ids import Instant
 from engine.dispatch.target_names import job_server_name
 from engine.history.queries.job_patterns import RunSpan, recent_spans
 from engine.model.jobs.dependencies import TIMEOUT_US as DEPENDENCY_TIMEOUT_US
-from engine.model.jobs.dependencies import sort_by_dependencies
-from engine.model.jobs.job import Job
+from engine.model.jobs.dependencies import Condition, sort_by_dependencies
+from engine.model.jobs.job import Concurrency, Job
 from engine.model.kinds.rule import is_within, span_of
 from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
@@ -32,6 +32,7 @@ from engine.timing.shift import moved, times_of_day
 
 FIRES_MAX: Final = SLOTS // 5
 OPTIONS_MAX: Final = 60
+DISTANCE_MAX: Final = 4 * 60
 HISTORY_US: Final = 90 * DAY_US
 
 
@@ -46,6 +47,11 @@ def machine_of(job: Job) -> str:
 
 def demand_of(run: RunSpan, measure: Measure) -> float:
     return {"jobs": 1.0, "cpu": run.cpu, "memory": run.memory}[measure] or 0.0
+
+
+def _waits_for_all(job: Job) -> bool:
+    waits = job.spec.dependencies
+    return waits is None or waits.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE)
 
 
 class PlannedWeek:
@@ -96,59 +102,79 @@ class PlannedWeek:
             return timing.text if move.pairs(self._start_us) else ""
         return timing.text
 
-    def night(self, known_us: Instant, pinned: set[str]) -> Night:
-        """Return the planner's input, with the durations that were known at a time."""
-        ids, measure = [job.id for job in self.jobs.values()], self._request.measure
-        history = recent_spans(self._services.history, ids, known_us - HISTORY_US, known_us, 200)
+    def night(self, pinned: set[str]) -> Night:
+        """Return the planner's input."""
+        ids, now_us = [job.id for job in self.jobs.values()], self._services.clock.now_us()
+        history = recent_spans(self._services.history, ids, now_us - HISTORY_US, now_us, 200)
         machines = {machine_of(job) for job in self.jobs.values() if job.id in self._selected}
         rules = [rule for rule in rules_of(self._services.view) if rule.spec.done_by]
-        jobs = []
+        jobs: dict[str, NightJob] = {}
         for name, job in self.jobs.items():
-            spans = [span for span in history[job.id] if span.is_success] or history[job.id]
-            if not spans:
-                self.notes["Assumed to be short, for lack of runs"].append(name)
-            lengths = self._lengths(spans)
-            demands = [demand_of(span, measure) for span in spans] or [measure == "jobs"]
-            if not any(demands):
-                self.notes[f"Not counted, because no run has recorded its {measure}"].append(name)
+            spans = self._recent_nights(history[job.id])
+            lengths = self._lengths(job, spans)
             fires, may_move = self._fires[job.id], job.id in self._selected and job.id not in pinned
-            jobs.append(
-                NightJob(
-                    name=name,
-                    fires=[*map(self._slot, fires)],
-                    starts=[self._slot(job.planned_start(fire)) for fire in fires],
-                    delays=self._delays(job, int(median(lengths))) if may_move else [],
-                    durations=[length / self.slot_us for length in lengths],
-                    machine=machine_of(job) if machine_of(job) in machines else "",
-                    demand=float(median([*filter(None, demands)] or [0])),
-                    semaphores=job.spec.semaphores,
-                    upstream=tuple(filter(self.jobs.get, job.spec.depends_on)),
-                    deadlines={
-                        f"{rule.spec.done_by} ({rule.key.partition('/')[2]})": [
-                            self._slot(deadlines(rule.spec, fire)[2]) for fire in fires
-                        ]
-                        for rule in rules
-                        if rule.covers(job)
-                    },
-                )
+            upstream = sorted(
+                jobs.keys() & job.spec.depends_on,
+                key=lambda key: (median(jobs[key].durations), key),
             )
-        if jobs and not any(job.demand for job in jobs):
+            jobs[name] = NightJob(
+                name=name,
+                fires=[*map(self._slot, fires)],
+                starts=[self._slot(job.planned_start(fire)) for fire in fires],
+                delays=self._delays(job, int(median(lengths))) if may_move else [],
+                durations=[length / self.slot_us for length in lengths],
+                machine=machine_of(job) if machine_of(job) in machines else "",
+                demands=self._demands(job, spans),
+                semaphores=job.spec.semaphores,
+                upstream=tuple(upstream if _waits_for_all(job) else upstream[:1]),
+                deadlines={
+                    f"{rule.spec.done_by} ({rule.key.partition('/')[2]})": [
+                        self._slot(deadlines(rule.spec, fire)[2]) for fire in fires
+                    ]
+                    for rule in rules
+                    if rule.covers(job)
+                },
+            )
+        if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
         permits = {
             f"{semaphore.namespace}/{semaphore.name}": semaphore.body.get("permits", 1)
             for semaphore in self._view.resources("semaphore")
         }
-        used = {name: permits.get(name, 1) for job in jobs for name in job.semaphores}
-        return Night(jobs=jobs, permits=used, peak=self._request.peak)
+        used = {name: permits.get(name, 1) for job in jobs.values() for name in job.semaphores}
+        return Night(jobs=[*jobs.values()], permits=used, peak=self._request.peak)
 
-    def _lengths(self, spans: list[RunSpan]) -> list[int]:
-        """Return each recent night's duration: that of the run nearest to the busiest time."""
+    def _recent_nights(self, spans: list[RunSpan]) -> list[RunSpan]:
+        """Return each night's run nearest to the busiest time, or another if it had none."""
         nearest_last = sorted(
             spans, key=lambda span: -abs(self._slot(span.start_us) % DAY - self._busiest)
         )
-        by_night = {-self._slot(span.start_us) // DAY: span.length_us for span in nearest_last}
-        others = cycle([span.length_us for span in spans] or [self.slot_us])
-        return [max(1, by_night.get(ago) or next(others)) for ago in range(NIGHTS)]
+        by_night = {-self._slot(span.start_us) // DAY: span for span in nearest_last}
+        others = cycle(spans)
+        return [by_night.get(ago) or next(others) for ago in range(NIGHTS if spans else 0)]
+
+    def _lengths(self, job: Job, spans: list[RunSpan]) -> list[float]:
+        """Return the durations of runs. A quick failure counts as a usual run."""
+        if not spans:
+            self.notes["Assumed to be short, for lack of runs"].append(name_of(job))
+            return [self.slot_us]
+        usual = median([span.length_us for span in spans if span.is_success] or [1])
+        gaps = [later - fire for fire, later in pairwise(self._fires[job.id])]
+        most = min(gaps) if gaps and job.spec.concurrency is not Concurrency.ALLOW else HISTORY_US
+        return [
+            min(most, max(1, span.length_us, 0 if span.is_success else usual)) for span in spans
+        ]
+
+    def _demands(self, job: Job, spans: list[RunSpan]) -> list[float]:
+        if (measure := self._request.measure) == "jobs":
+            return [1.0]
+        demands = [demand_of(span, measure) for span in spans]
+        if not any(demands):
+            self.notes[f"Not counted, because no run has recorded its {measure}"].append(
+                name_of(job)
+            )
+            return [0.0]
+        return [demand or median(filter(None, demands)) for demand in demands]
 
     def _slot(self, instant: Instant) -> int:
         return (instant - self._start_us) // self.slot_us
@@ -169,7 +195,7 @@ class PlannedWeek:
                     self.notes["Left out, as a steady load"].append(name_of(job))
                 elif fires:
                     yield job
-                elif job.id in self._selected:
+                elif job.id in self._selected or job.spec.has_schedule:
                     self.notes["Left out, with no run in the coming week"].append(name_of(job))
 
     def _may_lead(self, job: Job) -> bool:
@@ -181,6 +207,7 @@ class PlannedWeek:
             and (own := self._fires[dependent.id])
             and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
             and (waits := dependent.spec.dependencies)
+            and _waits_for_all(dependent)
             and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
             and self._conditions(dependent) == self._conditions(job)
             for dependent in self._view.waited_for_by(job.id)
@@ -208,6 +235,8 @@ class PlannedWeek:
         reason = next(filter(reasons.get, reasons), "")
         candidates = self._candidates(job, times) if times and not reason else []
         delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
+        if not self._request.jobs and min(map(abs, delays), default=0) > DISTANCE_MAX:
+            reason, delays = "they run far from these hours and were not named", []
         if not any(delays):
             reason = reason or "no other time of the same date is allowed"
             self.notes[f"Not moved, because {reason}"].append(name_of(job))

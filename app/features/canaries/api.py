@@ -73,7 +73,10 @@ async def read_canary(request: Request, ref: str) -> Reply[Canary]:
     job = find_job(services, ref)
     canary = services.view.canary(job.id)
     if canary is None:
-        hint = f"start one with POST /api/v1/jobs/{ref}/canary"
+        hint = (
+            f"start one with POST /api/v1/jobs/{ref}/canary, "
+            f"or see how the last one ended with `chronosctl job history {ref}`"
+        )
         reason = f"{job.name} has no canary in progress"
         raise Refusal("CONFLICT", reason, [Problem("canary", reason, hint)])
     await catch_up(request)

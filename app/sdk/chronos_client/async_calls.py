@@ -2682,13 +2682,9 @@ class AsyncNight(AsyncAsking):
         )
         return result
 
-    async def read(
-        self, batch: str, *, measure: Literal["jobs", "cpu", "memory"] | None = None
-    ) -> types.NightOutcome:
-        """Compare the real peak after a batch of moves with the predicted one."""
-        result: types.NightOutcome = await self._asks(
-            "GET", f"/api/v1/night/{batch}", {"measure": measure}
-        )
+    async def read(self, batch: str) -> types.NightOutcome:
+        """Compare the real peak after a plan was applied with the predicted one."""
+        result: types.NightOutcome = await self._asks("GET", f"/api/v1/night/{batch}")
         return result
 
 

@@ -2650,13 +2650,9 @@ class Night(Asking):
         )
         return result
 
-    def read(
-        self, batch: str, *, measure: Literal["jobs", "cpu", "memory"] | None = None
-    ) -> types.NightOutcome:
-        """Compare the real peak after a batch of moves with the predicted one."""
-        result: types.NightOutcome = self._asks(
-            "GET", f"/api/v1/night/{batch}", {"measure": measure}
-        )
+    def read(self, batch: str) -> types.NightOutcome:
+        """Compare the real peak after a plan was applied with the predicted one."""
+        result: types.NightOutcome = self._asks("GET", f"/api/v1/night/{batch}")
         return result
 
 

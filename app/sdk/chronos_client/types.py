@@ -6054,6 +6054,10 @@ class NightMove(TypedDict):
     current: str
     schedule: str
     window: str
+    timezone: str
+    measure: Literal["jobs", "cpu", "memory"]
+    peak: float
+    """The predicted peak of the job's machine or target."""
 
 
 class NightMoves(TypedDict):
@@ -6065,8 +6069,8 @@ class NightMoves(TypedDict):
 class NightOutcome(TypedDict):
     """The peak load of each machine or target, for applied moves."""
 
+    measure: Literal["jobs", "cpu", "memory"]
     predicted: dict[str, float]
-    """From the present schedules, and the durations before the moves."""
     measured: dict[str, float]
     """In the week after the moves took effect."""
 
@@ -6568,8 +6572,9 @@ class PlannedCost(TypedDict):
 
 
 class PlannedNight(TypedDict):
-    """Proposed start times. If there are none, `why` has the reason."""
+    """Proposed start times. `why` says why there are none, or warns of an exceeded peak."""
 
+    measure: Literal["jobs", "cpu", "memory"]
     moves: list[NightMove]
     git_moves: list[NightMove]
     """The moves of jobs that are managed in Git, which you make in their files."""

@@ -41,17 +41,6 @@ def test_duration_is_formatted_in_a_suitable_unit(nanoseconds: float, text: str)
     assert units.duration(nanoseconds) == text
 
 
-def test_crowded_minutes_are_drawn_at_their_time_of_day() -> None:
-    crowded = {"per_minute": [0] * 90 + [7] + [0] * 1349, "starts": 7}
-    plan = {"day": "2026-12-18T00:00:00Z", "before": crowded, "after": crowded}
-    figure = figures.herd(plan)
-    go.Figure(figure)
-    assert [(trace["x"], trace["y"]) for trace in figure["data"]] == [
-        (["2026-12-18 01:30"], [7])
-    ] * 2
-    assert figure["layout"]["xaxis"]["range"] == ["2026-12-18 00:00", "2026-12-19 00:00"]
-
-
 def report_figure(**overrides: Any) -> Figure:
     chart = {"shape": "bars", "unit": "count", "labels": ["a"], "series": {"runs": [2.0]}}
     figure = plot(msgspec.convert({**chart, "title": "", "tones": ["calm"], **overrides}, Chart))

@@ -38,12 +38,12 @@ def test_jobs_on_different_machines_or_days_do_not_move():
 
 
 def test_a_small_gain_gives_no_plan():
-    assert not plan([nightly("large", [5], demand=20), *alike(1)]).delays
+    assert not plan([nightly("large", [5], demands=[20]), *alike(1)]).delays
 
 
 def test_dependents_are_spread_out_after_their_upstream():
     result = plan([nightly("load", [30]), *alike(3, upstream=("load",))])
-    assert sorted(start for _, start, _ in result.after.runs[0]) == [120, 150, 160, 170]
+    assert sorted(run.start for run in result.after.runs[0]) == [120, 150, 160, 170]
     assert (max(result.before.peaks["db"]), len(result.delays)) == (3, 2)
 
 
@@ -94,4 +94,29 @@ def test_conflicting_constraints_are_named():
     assert conflict.startswith("No plan keeps db at or below 2")
     assert "the deadline morning" in conflict
     (conflict,) = plan(alike(1, deadlines=done_by(5))).conflicts
-    assert "job-0 misses the deadline morning" in conflict
+    assert "job-0 cannot start early enough for the deadline morning" in conflict
+
+
+def test_a_limit_holds_for_each_nights_own_demand_and_duration():
+    sundays = [8, *[1] * 6] * 4
+    jobs = [nightly(name, [*[10] * 27, 15], HOUR, demands=sundays) for name in "abc"]
+    result = plan(jobs, peak=8)
+    assert (max(result.before.peaks["db"]), max(result.after.peaks["db"])) == (24, 8)
+    result = plan([nightly(name, [*[10] * 27, 15], HOUR) for name in "abc"], peak=1)
+    assert (max(result.after.peaks["db"]), result.nights_above) == (1, 0)
+
+
+def test_a_fixed_dependent_keeps_its_deadline():
+    fires = [170 + day * DAY for day in range(7)]
+    report = nightly(
+        "report", [5], fires=fires, starts=fires, upstream=("load",), deadlines=done_by(55)
+    )
+    result = plan([nightly("fixed", [40]), nightly("load", [10, 10, 30], HOUR), report, *alike(2)])
+    assert result.delays
+    assert result.after.deadlines == {"morning": 1}
+
+
+def test_jobs_that_have_to_queue_do_not_block_the_plan():
+    queued = [nightly(name, [50], HOUR, semaphores=("lock",)) for name in "abc"]
+    result = plan([*queued, *alike(4)], permits={"lock": 1})
+    assert (result.queued, max(result.after.peaks["db"])) == (["a", "b", "c"], 2)

@@ -38,6 +38,7 @@ def test_jobs_in_a_crowded_minute_are_spread_and_the_change_is_undone(
     wait_for(lambda: len(schedules(node)) >= 4, what="the jobs are apart")
     idle(page)
     page.get_by_role("button", name="Undo").first.click()
+    page.get_by_role("button", name="Undo now").click()
     wait_for(lambda: schedules(node) == {"0 2 * * *"}, what="the jobs are back at 02:00")
     expect(page.get_by_text("undone")).to_be_visible()
     for name in JOBS:

@@ -23,7 +23,8 @@ async def test_chains_keep_their_order_and_days_through_a_plan_and_its_undo(pipe
     done = await pipeline.call("night/apply", await planned_chains(pipeline, hours))
     assert len(done["changed"]) == 6
     pipeline.run_until("12 12:00")
-    assert (await pipeline.call(f"night/{done['batch']}"))["measured"]
+    outcome = await pipeline.call(f"night/{done['batch']}")
+    assert outcome["predicted"] == dict.fromkeys(outcome["measured"], 1) != {}
     await pipeline.call("balance/undo", {"batch": done["batch"]})
     pipeline.run_until("13 12:00")
     for name in "abc":
@@ -33,7 +34,14 @@ async def test_chains_keep_their_order_and_days_through_a_plan_and_its_undo(pipe
 
 async def test_a_plan_waits_if_only_the_dependent_could_still_move_tonight(pipeline):
     await pipeline.add_chain()
-    move = {"version": 1, "current": "", "window": "0s"}
+    move = {
+        "version": 1,
+        "current": "",
+        "window": "0s",
+        "timezone": "",
+        "measure": "jobs",
+        "peak": 1,
+    }
     times = {"extract": "0 1 * * *", "load": "30 1 * * *"}
     body = {"moves": [move | {"job": job, "schedule": text} for job, text in times.items()]}
     pipeline.run_until("11 01:15")
@@ -64,3 +72,16 @@ async def test_jobs_stay_in_their_own_night_and_before_their_deadline(pipeline):
     assert {move["schedule"] for move in plan["moves"]} == {"1 0 * * *"}
     assert "default/a" not in {move["job"] for move in plan["moves"]}
     assert [*plan["after"]["deadlines"].values()] == [1]
+
+
+async def test_a_daytime_job_moves_into_the_night_only_if_it_is_named(pipeline):
+    await pipeline.add("noon", "0 12 * * *")
+    assert not (await pipeline.call("night/plan", {"hours": "01:00-05:00"}))["moves"]
+    assert (await pipeline.call("night/plan", {"hours": "01:00-05:00", "jobs": ["noon"]}))["moves"]
+
+
+async def test_balance_delays_no_job_past_its_dependent(pipeline):
+    for name in "abc":
+        await pipeline.add(name, "0 2 * * *", window="1h", window_start="fixed")
+    await pipeline.add("report", "0 2 * * *", dependencies=["a", "b"])
+    assert [move["job_name"] for move in (await pipeline.call("balance"))["moves"]] == ["c"]

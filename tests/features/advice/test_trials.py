@@ -166,7 +166,7 @@ async def test_a_trial_is_judged_on_the_nights_of_the_conflict(nights, minutes_a
     await nights.run_beside_reindex(24, minutes_at)
     advice = await nights.call("GET", ADVICE)
     assert ending in advice["last_trial"]
-    assert "with the other job running at the old time" in advice["last_trial"]
+    assert "only periods with the other job count" in advice["last_trial"]
 
 
 async def test_a_trials_result_is_why_no_time_is_recommended(nights):
