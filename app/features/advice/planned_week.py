@@ -28,6 +28,7 @@ from engine.model.jobs.job import Concurrency, Job
 from engine.model.kinds.rule import is_within, span_of
 from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
+from engine.timing.parse import Timing
 from engine.timing.shift import moved, times_of_day
 
 FIRES_MAX: Final = SLOTS // 5
@@ -80,7 +81,8 @@ class PlannedWeek:
         self._busiest = self._slot((now + mode(times)) * self.slot_us) % DAY
         self.notes: dict[str, list[str]] = defaultdict(list)
         self._fires: dict[str, list[Instant]] = {}
-        self._moved, self._find_move = cache(moved), cache(find_move)
+        self._moved = cache(moved)
+        self._checked: dict[object, bool] = {}
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
         order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
         self.jobs = {name: jobs[name] for name in order}
@@ -94,13 +96,20 @@ class PlannedWeek:
         if delay == 0:
             return job.spec.schedule
         timing = self._moved(job.spec.timing, range(24), delay * self.slot_us // SECOND_US)
-        move = timing and self._find_move(job.spec.timing, timing, "", self._start_us)
-        if timing is None or move is None:
+        if timing is None or not self._is_move(job.spec.timing, timing):
             return ""
         if job.spec.calendar:
             move = self._view.move_to(job, timing.text, is_later=delay > 0)
             return timing.text if move.pairs(self._start_us) else ""
         return timing.text
+
+    def _is_move(self, old: Timing, new: Timing) -> bool:
+        """Return whether all runs pair up. For one run a day, only its hour can prevent that."""
+        times = times_of_day(new) or []
+        key = old, times[0] // 3600 if len(times) == 1 else new
+        if key not in self._checked:
+            self._checked[key] = find_move(old, new, "", self._start_us) is not None
+        return self._checked[key]
 
     def night(self, pinned: set[str]) -> Night:
         """Return the planner's input."""
