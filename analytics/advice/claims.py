@@ -98,7 +98,7 @@ class Claim:
 
     Attributes:
         subject: whose runs the evidence consists of.
-        may_be_weekday: whether the history cannot separate the cause from its weekdays.
+        other_cause: what the history cannot separate from the cause, if anything.
     """
 
     history: JobHistory
@@ -108,7 +108,7 @@ class Claim:
     effects: Sequence[Effect] = ()
     neighbour: JobHistory | None = None
     subject: str = "it"
-    may_be_weekday: bool = False
+    other_cause: str = ""
 
     def chance_of(self, measure: str) -> float:
         """Return the p-value of the effect on a measure, or 1 if none is claimed."""
@@ -134,7 +134,7 @@ class Claim:
                 self.effects, (self.evidence.condition, "then"), strict=False
             )
         ]
-        doubt = "; only a trial can rule out the weekday as the cause" * self.may_be_weekday
+        doubt = self.other_cause and f"; only a trial can rule out {self.other_cause} as the cause"
         return f"{self.subject} {', and '.join(parts)}{doubt}"
 
     @cached_property
@@ -147,7 +147,10 @@ class Claim:
                 saved[:, 0] = values * min(len(runs), runs.failed.sum() / effect.value)
             else:
                 saved[:, 1] = (1 - 1 / values) * runs.duration_ms[runs.succeeded].sum()
-        if self.may_be_weekday:
+        if self.neighbour:  # how often the two meet is uncertain too
+            error = 1.96 * np.sqrt((1 - self.affected[self.affected.argmax() :].mean()) / len(runs))
+            saved *= np.c_[[1, max(0, 1 - error), 1 + error]]
+        if self.other_cause:
             saved[1] = 0
         return predict(self.history.all_runs, saved.clip(0), runs.at_us[0])
 

@@ -35,6 +35,10 @@ def claim_chart(claim: Claim) -> Chart:
     history, evidence = claim.history, claim.evidence
     cycle_s = 0 if claim.cause is Cause.EDIT else _cycle_s(history)
     chart = _runs_chart(history, evidence.selections, cycle_s, evidence.condition, "other runs")
+    if claim.chance_of("failures") < 1:  # the dots of runs at one time cover each other
+        affected, rest = (f"{group.failed / group.runs:.0%}" for group in evidence.groups)
+        note = f"{affected} failed {evidence.condition}, and {rest} otherwise. {chart.note}"
+        chart = structs.replace(chart, note=note.strip())
     if claim.neighbour is None:
         return chart
     spans_us = claim.neighbour.latest_spans(history.starts_us[claim.affected] + history.usual_us)

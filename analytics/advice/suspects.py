@@ -122,18 +122,36 @@ def _tested(claim: Claim) -> Claim:
     factors = [] if was_moved else [_levels(runs)]
     factors += [hours] if claim.neighbour else []
     effects = estimate(runs, chosen, [weekdays, *factors])
-    if effects is None and _may_compete(claim):
+    is_new = not effects and _may_compete(claim) and _began_together(runs, chosen)
+    happens_once = was_moved or is_new
+    if is_new:
+        claim = replace(claim, other_cause="another change of that day")
+        effects = estimate(runs, chosen, [0 * weekdays])
+    elif effects is None and _may_compete(claim):
         alone = ~chosen & np.isin(weekdays, weekdays[chosen])
         if not alone.any() or compare(runs, chosen, alone).looks_worse:
-            claim, effects = replace(claim, may_be_weekday=True), estimate(runs, chosen, factors)
+            claim, effects = (
+                replace(claim, other_cause="the weekday"),
+                estimate(runs, chosen, factors),
+            )
     effects = [
         effect._replace(chance=max(effect.chance, chance_of_outages(runs, chosen)))
         if effect.measure == "failures"
         else effect
         for effect in effects or ()
-        if effect.episodes >= MIN_EPISODES or (was_moved and effect.measure == "duration")
+        if effect.episodes >= MIN_EPISODES or (happens_once and effect.measure == "duration")
     ]
     return replace(claim, effects=effects)
+
+
+def _began_together(runs: Runs, chosen: Mask) -> bool:
+    """Return whether the trouble began with a neighbour that has been there ever since."""
+    since = np.arange(len(runs)) - chosen.argmax()
+    is_near = np.abs(since + 0.5) < MIN_RUNS
+    return (
+        bool(chosen[since >= 0].all())
+        and compare(runs, is_near & chosen, is_near & ~chosen).looks_worse
+    )
 
 
 def _levels(runs: Runs) -> np.ndarray:

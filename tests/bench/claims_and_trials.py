@@ -20,7 +20,12 @@ from tests.kit.past import DAY_US, HOUR_US, START, history_of, make_runs
 
 HISTORY_NIGHTS = 90
 NIGHTS = np.arange(HISTORY_NIGHTS + 150)
-CONFLICTS = ("threefold on a third of the nights", "threefold once a week", "fails beside it")
+CONFLICTS = (
+    "threefold on a third of the nights",
+    "threefold once a week",
+    "fails beside it",
+    "threefold since it was added",
+)
 HARMLESS = ("innocent neighbour", "slow Mondays", "level shift", "broken job", "one outage")
 AMBIGUOUS = "slow Mondays, never without the neighbour"
 
@@ -49,6 +54,7 @@ def _case(scenario, random) -> tuple[bool, int] | None:
     some, outage = random.random(size) < 1 / 3, is_later & (change + 25 > NIGHTS)
     busy, slow, down = {
         "threefold once a week": (mondays, False, False),
+        "threefold since it was added": (is_later, False, False),
         "slow Mondays": (mondays & is_later, mondays, False),
         AMBIGUOUS: (mondays, mondays, False),
         "level shift": (~some & is_later, is_later, False),

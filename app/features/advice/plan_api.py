@@ -20,6 +20,7 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
+from app.features.advice.job_load import demand_of, machine_of
 from app.features.advice.plan_moves import apply_plan, batch_versions, prediction_of, unedited
 from app.features.advice.plan_schemas import (
     Measure,
@@ -30,7 +31,7 @@ from app.features.advice.plan_schemas import (
     PlannedNight,
     ReplayedNights,
 )
-from app.features.advice.planned_week import FIRES_MAX, PlannedWeek, demand_of, machine_of
+from app.features.advice.planned_week import FIRES_MAX, PlannedWeek
 from app.features.advice.ranking import repository_of
 from app.features.advice.schemas import BalanceDone
 from app.features.executions.queries import catch_up
@@ -39,6 +40,7 @@ from app.node.services import Services
 from app.node.worker_process import WorkerProcess
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
+from engine.guard.namespace_set import EVERYWHERE
 from engine.history.queries.job_patterns import CommentedVersion, recent_spans
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
@@ -49,6 +51,7 @@ router = ApiRouter(
 )
 
 TASK: Final = "analytics.planning.planner:serve"
+_PARTIAL_VIEW: Final = "The load of jobs that you may not see is not counted."
 JOBS_MAX: Final = 5_000
 
 
@@ -139,7 +142,7 @@ def _plan_document(
             window=window,
             timezone=job.spec.timezone,
             measure=measure,
-            peak=max(plan.after.peaks[machine_of(job)]),
+            peak=max(plan.after.peaks[week.machine(job)]),
         )
         (git_moves if repository_of(services.context.view, job) else moves).append(move)
     jobs = {job.name: job for job in night.jobs}
@@ -164,12 +167,13 @@ def _plan_document(
             ],
         }
 
+    sees_all = services.access.where_unconditional("execution:read") == EVERYWHERE
     queued = {"Not moved, because they queue for a semaphore at any allowed time": plan.queued}
     return {
         "measure": measure,
         "moves": moves,
         "git_moves": git_moves,
-        "why": _explain(night, plan),
+        "why": f"{_explain(night, plan)} {'' if sees_all else _PARTIAL_VIEW}".strip(),
         "is_feasible": not plan.conflicts,
         "notes": week.notes | (queued if plan.queued else {}),
         "before": replayed(plan.before),
@@ -196,13 +200,15 @@ def _outcome(services: Services, versions: list[CommentedVersion]) -> NightOutco
     for version in versions:
         moved.append(find_job(services, version.job_id))
         if prediction := prediction_of(version):
-            outcome["measure"], outcome["predicted"][machine_of(moved[-1])] = prediction
+            outcome["measure"], outcome["predicted"][machine_of(services.view, moved[-1])] = (
+                prediction
+            )
     week, at_us = PlannedWeek(services, moved, NightRequest()), versions[0].at_us
     # A move takes effect only after the run whose new time has already passed.
     switches = (span.until_us for job in moved for span in job.past[-1:])
     since_us = min(at_us + DAY_US, max(switches, default=at_us) + week.slot_us)
     for machine in outcome["predicted"]:
-        ids = [job.id for job in week.jobs.values() if machine_of(job) == machine]
+        ids = [job.id for job in week.jobs.values() if week.machine(job) == machine]
         runs = recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX)
         if loads := loads_of(
             (run.start_us, run.start_us + run.length_us, demand_of(run, outcome["measure"]))

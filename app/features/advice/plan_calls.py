@@ -39,7 +39,7 @@ def comparison(
         old, new = (
             datetime.fromisoformat(side["end"]).astimezone(zone) for side in (before, after)
         )
-        yield f"Last end in the slowest night ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
+        yield f"Latest end of a planned job ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
     for name, share in before["deadlines"].items():
         yield f"Nights done by {name}", f"{share:.0%}", f"{after['deadlines'][name]:.0%}"
 

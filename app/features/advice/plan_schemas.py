@@ -77,7 +77,7 @@ class ReplayedNights(ResponseModel):
 
 
 class PlannedNight(ResponseModel):
-    """Proposed start times. `why` says why there are none, or warns of an exceeded peak."""
+    """Proposed start times. `why` says why there are none, or has warnings."""
 
     measure: Measure
     moves: list[NightMove]

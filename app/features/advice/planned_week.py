@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from itertools import cycle, pairwise
 from statistics import median, mode
 from typing import Final
@@ -13,19 +13,20 @@ from analytics.planning.night import Night, NightJob
 from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
-from app.features.advice.plan_schemas import Measure, NightRequest
+from app.features.advice.job_load import demand_of, machine_of, starts_others, with_steps
+from app.features.advice.plan_schemas import NightRequest
 from app.features.advice.ranking import repository_of
 from app.features.canaries.trials import move_conflicts
 from app.features.notifications.rules import deadlines, rules_of
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
-from engine.dispatch.target_names import job_server_name
 from engine.history.queries.job_patterns import RunSpan, recent_spans
 from engine.model.jobs.dependencies import TIMEOUT_US as DEPENDENCY_TIMEOUT_US
 from engine.model.jobs.dependencies import Condition, sort_by_dependencies
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.kinds.rule import is_within, span_of
+from engine.model.workflows.workflow import is_step
 from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
 from engine.timing.parse import Timing
@@ -39,15 +40,6 @@ HISTORY_US: Final = 90 * DAY_US
 
 def name_of(job: Job) -> str:
     return f"{job.namespace}/{job.name}"
-
-
-def machine_of(job: Job) -> str:
-    """Return the server that a job calls, or the workers or nodes on which it runs."""
-    return job_server_name(job.spec).removeprefix("command://") or "the nodes"
-
-
-def demand_of(run: RunSpan, measure: Measure) -> float:
-    return {"jobs": 1.0, "cpu": run.cpu, "memory": run.memory}[measure] or 0.0
 
 
 def _waits_for_all(job: Job) -> bool:
@@ -81,6 +73,7 @@ class PlannedWeek:
         self._busiest = self._slot((now + mode(times)) * self.slot_us) % DAY
         self.notes: dict[str, list[str]] = defaultdict(list)
         self._fires: dict[str, list[Instant]] = {}
+        self.machine = partial(machine_of, services.view)
         self._moved = cache(moved)
         self._checked: dict[object, bool] = {}
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
@@ -115,8 +108,8 @@ class PlannedWeek:
         """Return the planner's input."""
         ids, now_us = [job.id for job in self.jobs.values()], self._services.clock.now_us()
         history = recent_spans(self._services.history, ids, now_us - HISTORY_US, now_us, 200)
-        machines = {machine_of(job) for job in self.jobs.values() if job.id in self._selected}
-        rules = [rule for rule in rules_of(self._services.view) if rule.spec.done_by]
+        machines = {self.machine(job) for job in self.jobs.values() if job.id in self._selected}
+        rules = [rule for rule in rules_of(self._view) if rule.spec.done_by]
         jobs: dict[str, NightJob] = {}
         for name, job in self.jobs.items():
             spans = self._recent_nights(history[job.id])
@@ -132,16 +125,16 @@ class PlannedWeek:
                 starts=[self._slot(job.planned_start(fire)) for fire in fires],
                 delays=self._delays(job, int(median(lengths))) if may_move else [],
                 durations=[length / self.slot_us for length in lengths],
-                machine=machine_of(job) if machine_of(job) in machines else "",
+                machine=self.machine(job) if self.machine(job) in machines else "",
                 demands=self._demands(job, spans),
                 semaphores=job.spec.semaphores,
                 upstream=tuple(upstream if _waits_for_all(job) else upstream[:1]),
                 deadlines={
-                    f"{rule.spec.done_by} ({rule.key.partition('/')[2]})": [
+                    f"{rule.spec.done_by} {rule.spec.timezone}": [
                         self._slot(deadlines(rule.spec, fire)[2]) for fire in fires
                     ]
                     for rule in rules
-                    if rule.covers(job)
+                    if rule.covers(job) and not is_step(job.id)
                 },
             )
         if jobs and not any(any(job.demands) for job in jobs.values()):
@@ -169,7 +162,8 @@ class PlannedWeek:
             return [self.slot_us]
         usual = median([span.length_us for span in spans if span.is_success] or [1])
         gaps = [later - fire for fire, later in pairwise(self._fires[job.id])]
-        most = min(gaps) if gaps and job.spec.concurrency is not Concurrency.ALLOW else HISTORY_US
+        is_exclusive = job.spec.has_schedule and job.spec.concurrency is not Concurrency.ALLOW
+        most = min(gaps) if gaps and is_exclusive and not is_step(job.id) else HISTORY_US
         return [
             min(most, max(1, span.length_us, 0 if span.is_success else usual)) for span in spans
         ]
@@ -189,23 +183,45 @@ class PlannedWeek:
         return (instant - self._start_us) // self.slot_us
 
     def _with_competitors(self, selected: Sequence[Job]) -> Iterator[Job]:
-        shared = {name for job in selected for name in (machine_of(job), *job.spec.semaphores)}
+        shared = {
+            name for job in selected for name in (self.machine(job), *job.spec.semaphores)
+        } - {""}
         pending = [*selected] + [
             job
-            for job in self._services.view.jobs()
-            if job.enabled and not shared.isdisjoint((machine_of(job), *job.spec.semaphores))
+            for owner in self._services.view.jobs()
+            if owner.enabled or not owner.spec.has_schedule
+            for job in with_steps(owner)
+            if not shared.isdisjoint((self.machine(job), *job.spec.semaphores))
         ]
+        observed = self._observed_starts(
+            [job.id for job in pending if is_step(job.id) or not job.spec.has_schedule]
+        )
+        week = self._start_us - 1, self.instant(SLOTS) - 1
         for job in pending:
             if job.id not in self._fires:
                 pending += filter(None, map(self._services.view.job, job.spec.depends_on))
-                week = self._start_us - 1, self.instant(SLOTS) - 1
-                fires = self._fires[job.id] = self._view.fires(job).between(*week, FIRES_MAX + 1)
+                fires = self._fires[job.id] = (
+                    observed[job.id]
+                    if job.id in observed
+                    else self._view.fires(job).between(*week, FIRES_MAX + 1)
+                )
                 if len(fires) > FIRES_MAX:
                     self.notes["Left out, as a steady load"].append(name_of(job))
                 elif fires:
                     yield job
-                elif job.id in self._selected or job.spec.has_schedule:
-                    self.notes["Left out, with no run in the coming week"].append(name_of(job))
+                elif job.id in self._selected or job.id not in observed:
+                    self.notes["Left out, with no run expected in the coming week"].append(
+                        name_of(job)
+                    )
+
+    def _observed_starts(self, ids: list[str]) -> dict[str, list[Instant]]:
+        """Repeat the past week's starts of the jobs that events and workflows start."""
+        now_us, week_us = self._services.clock.now_us(), SLOTS * self.slot_us
+        runs = recent_spans(self._services.history, ids, now_us - week_us, now_us, FIRES_MAX + 1)
+        return {
+            key: sorted(self.instant(self._slot(run.start_us) % SLOTS) for run in runs[key])
+            for key in ids
+        }
 
     def _may_lead(self, job: Job) -> bool:
         """Return whether all dependents of a job are planned with it, for the same nights."""
@@ -216,6 +232,7 @@ class PlannedWeek:
             and (own := self._fires[dependent.id])
             and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
             and (waits := dependent.spec.dependencies)
+            and dependent.spec.has_schedule
             and _waits_for_all(dependent)
             and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
             and self._conditions(dependent) == self._conditions(job)
@@ -232,6 +249,8 @@ class PlannedWeek:
         """Return the delays that a job's hours and its other constraints allow."""
         times, spec = times_of_day(job.spec.timing), job.spec
         reasons = {
+            "they are workflows, or start other jobs": spec.is_workflow
+            or starts_others(self._view, job),
             "the schedule is not a single cron expression": not times or spec.schedule_inputs,
             "a dependent job is not selected or cannot follow": job.id not in self._leading,
             "a canary or trial is in progress": self._view.canary(job.id),

@@ -19,3 +19,7 @@ def test_no_move_is_recommended_that_would_not_help(scenario):
 
 def test_a_trial_rules_out_what_the_history_cannot():
     assert measure(AMBIGUOUS, 20)[1] <= 0.05
+
+
+def test_a_new_nightly_neighbour_is_not_taken_for_a_level_shift():
+    assert measure("threefold since it was added", 10)[1] >= 0.8

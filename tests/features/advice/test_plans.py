@@ -85,3 +85,16 @@ async def test_balance_delays_no_job_past_its_dependent(pipeline):
         await pipeline.add(name, "0 2 * * *", window="1h", window_start="fixed")
     await pipeline.add("report", "0 2 * * *", dependencies=["a", "b"])
     assert [move["job_name"] for move in (await pipeline.call("balance"))["moves"]] == ["c"]
+
+
+async def test_a_job_that_starts_another_stays_and_a_heartbeat_is_no_load(pipeline):
+    for name in "ab":
+        await pipeline.add(name, "0 2 * * *")
+    await pipeline.add("publish", "@manually")
+    trigger = {"event_types": ["chronos.job.*"], "filter": "event.data.job == 'a'"}
+    await pipeline.call("triggers", trigger | {"name": "after-a", "job": "publish"})
+    external = {"schedule": "0 2 * * *", "dispatch": {"type": "heartbeat"}, "enabled": True}
+    await pipeline.call("jobs", external | {"name": "external"})
+    plan = await pipeline.call("night/plan", {"hours": "03:00-04:00"})
+    assert [move["job"] for move in plan["moves"]] == ["default/b"]
+    assert [*plan["before"]["peaks"].values()] == [2]
