@@ -6,7 +6,6 @@ import logging
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
-from zlib import crc32
 
 import numpy as np
 
@@ -337,8 +336,3 @@ def describe_detector(detector: str, metric: str = "") -> tuple[str, str]:
             return several.TITLE, several.EXPLANATION
     detector_class = detectors.get(detector)
     return detector_class.title, detector_class.explanation
-
-
-def seed_of(job_id: JobId) -> int:
-    """Return a job's random seed, which is the same on every node."""
-    return crc32(job_id.encode())

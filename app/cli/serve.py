@@ -61,7 +61,6 @@ app = typer.Typer(
 app.command()(console)
 app.command()(cluster)
 
-OK: Final = 0
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
 SECRETS: Final = ("secret", "previous_secret", "client_secret", "key")

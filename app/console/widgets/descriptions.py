@@ -15,8 +15,6 @@ from analytics.charts.units import format_metric
 from app.console.widgets.format import percent
 from engine.core.english import counted
 
-Json = Mapping[str, Any]
-
 
 def board(board: Mapping[str, Any], span: str) -> str:
     """Describe the Gantt chart of the runs in a time window."""

@@ -129,11 +129,6 @@ def _search_condition(word: str) -> str:
     return f"id IN (SELECT id FROM executions WHERE contains({text}, {quote_literal(word)}))"  # noqa: S608  # quoted
 
 
-def local_time(column: str, zone: str) -> str:
-    """Return the SQL expression for a time column in a time zone."""
-    return f"timezone({quote_literal(zone)}, {column})"
-
-
 def open_in_sql(
     console: Console, sql: str, parameters: Json | None = None, label: str = "Open in SQL"
 ) -> None:

@@ -18,7 +18,6 @@ from app.formats.document import parse, write_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.validation.checked import is_multiline_field
 
-Json = Mapping[str, Any]
 Choices = Callable[[Iterable[str]], list[str]]
 """Function that lists the names available for the kinds in a field's `x-names`."""
 REQUIRED_MARK: Final = " ∗"

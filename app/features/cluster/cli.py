@@ -26,15 +26,6 @@ _SHOWN: Final[tuple[str, ...]] = (
     *("cluster_id", "node_id", "leader", "term", "jobs_total", "running"),
     *("commit_index", "applied_index", "uptime_s", "version"),
 )
-PROCEDURE: Final = (
-    "membership is set in the configuration, so that no typo can split the cluster:\n"
-    "  1. write the new list of all nodes: cluster.raft.peers in the file of each remaining node\n"
-    "  2. {before}\n"
-    "  3. restart the other nodes one at a time, the leader last, each only after\n"
-    "     'chronosctl cluster status' shows the one before connected with lag 0\n"
-    "  4. {after}\n"
-    "  change one node at a time: finish one change before the next, and end at 1, 3 or 5"
-)
 
 
 @app.command()

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 import duckdb
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.export.exporter import export_progress
 from engine.history.export.manifest import live_paths
 from engine.history.readable import read_job_metrics, read_job_runs
 from engine.history.storage.memory_limits import QUERY_MB, memory_limit
@@ -122,10 +121,6 @@ class SegmentReader:
                 return question(db)
         with self._open() as db:
             return question(db)
-
-    def export_position(self) -> tuple[int, Instant]:
-        """Return the last exported log index and the time of that export, in microseconds UTC."""
-        return export_progress(self._export_dir)
 
     @contextlib.contextmanager
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:

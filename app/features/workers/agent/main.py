@@ -28,7 +28,6 @@ from engine.logs.store import FOLDER, LogStore
 log = structlog.get_logger(__name__)
 
 DONE: Final = 0
-REFUSED: Final = 1
 WRONG_USAGE: Final = 2
 """Exit code for invalid settings, which tells a supervisor not to restart the worker."""
 
