@@ -7,7 +7,6 @@ does not lose precision when the mean is large compared with the deviation.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
 from dataclasses import dataclass
 
 
@@ -19,33 +18,13 @@ class Moments:
     mean: float = 0.0
     m2: float = 0.0
 
-    @classmethod
-    def from_values(cls, values: Iterable[float]) -> Moments:
-        """Compute the moments of a sequence of values.
-
-        >>> Moments.from_values([1, 2, 3, 4])
-        Moments(count=4, mean=2.5, m2=5.0)
-        """
-        moments = cls()
-        for value in values:
-            moments = moments.plus(value)
-        return moments
-
-    def plus(self, value: float) -> Moments:
-        """Return the moments after adding one more value."""
-        count = self.count + 1
-        delta = value - self.mean
-        mean = self.mean + delta / count
-        return Moments(count, mean, self.m2 + delta * (value - mean))
-
     def merge(self, other: Moments) -> Moments:
         """Return the moments of two sets of values combined.
 
         See Chan, Golub and LeVeque, The American Statistician 37, 1983.
 
-        >>> merged = Moments.from_values([1, 2]).merge(Moments.from_values([3, 4]))
-        >>> merged == Moments.from_values([1, 2, 3, 4])
-        True
+        >>> Moments(2, 1.5, 0.5).merge(Moments(2, 3.5, 0.5))
+        Moments(count=4, mean=2.5, m2=5.0)
         """
         count = self.count + other.count
         if not count:

@@ -6,7 +6,7 @@ splits the tree.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from hashlib import sha256
 from typing import Final, TypeAlias
 
@@ -104,20 +104,3 @@ def consistency_proof(before: int, size: int, subtree: Subtree) -> list[bytes]:
     if first:
         path.append(subtree(first, last))
     return path[::-1]
-
-
-def is_included(leaf: bytes, number: int, size: int, path: Sequence[bytes], root: bytes) -> bool:
-    """Verify a Merkle inclusion proof against a root hash."""
-    if not 0 <= number < size:
-        return False
-    turns, first, last = [], 0, size
-    while last - first > 1:
-        middle = first + split(last - first)
-        turns.append(number >= middle)
-        first, last = (middle, last) if number >= middle else (first, middle)
-    if len(turns) != len(path):
-        return False
-    digest = leaf
-    for part, is_right in zip(path, reversed(turns), strict=True):
-        digest = node_hash(part, digest) if is_right else node_hash(digest, part)
-    return digest == root

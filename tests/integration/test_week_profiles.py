@@ -24,6 +24,7 @@ from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.jobs import JobCreated, JobUpdated
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
 from tests.kit.lazy_history import migrated
+from tests.kit.moments import moments_from_values
 from tests.kit.sizes import fewer_examples
 
 YEAR_S = 366 * 86_400
@@ -81,7 +82,7 @@ def recount(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Moments]]:
     return {
         hour: (
             sum(run[3] is not Status.SUCCESS for run in hour_runs),
-            Moments.from_values((20_000 + run[2] - 20_000) / 1000 for run in hour_runs),
+            moments_from_values((20_000 + run[2] - 20_000) / 1000 for run in hour_runs),
         )
         for hour, hour_runs in by_hour.items()
     }

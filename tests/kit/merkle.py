@@ -1,4 +1,4 @@
-"""Verifies the consistency proofs that a node serves, as an auditor would."""
+"""Verifies the inclusion and consistency proofs that a node serves, as an auditor would."""
 
 from collections.abc import Sequence
 
@@ -30,3 +30,20 @@ def is_consistent(
         else:
             new = node_hash(new, part)
     return (old, new) == (old_root, root)
+
+
+def is_included(leaf: bytes, number: int, size: int, path: Sequence[bytes], root: bytes) -> bool:
+    """Verify a Merkle inclusion proof against a root hash."""
+    if not 0 <= number < size:
+        return False
+    turns, first, last = [], 0, size
+    while last - first > 1:
+        middle = first + split(last - first)
+        turns.append(number >= middle)
+        first, last = (middle, last) if number >= middle else (first, middle)
+    if len(turns) != len(path):
+        return False
+    digest = leaf
+    for part, is_right in zip(path, reversed(turns), strict=True):
+        digest = node_hash(part, digest) if is_right else node_hash(digest, part)
+    return digest == root

@@ -16,11 +16,12 @@ from analytics.stats.hours import hours_of_week
 from analytics.stats.moments import Moments
 from analytics.stats.trend import trend
 from analytics.stats.windows import rolling_deviation, rolling_median
+from tests.kit.moments import moments_from_values
 
 
 @given(st.lists(st.floats(-1e6, 1e6), min_size=2, max_size=60))
 def test_incremental_moments_match_numpy(given_values: list[float]) -> None:
-    moments = Moments.from_values(given_values)
+    moments = moments_from_values(given_values)
     assert moments.mean == pytest.approx(np.mean(given_values), abs=1e-6)
     assert moments.deviation == pytest.approx(np.std(given_values, ddof=1), rel=1e-6, abs=1e-5)
 
@@ -31,15 +32,15 @@ def test_merged_moments_equal_the_moments_of_all_values(
 ) -> None:
     joined = Moments()
     for part in chance.sample(parts, len(parts)):
-        joined = joined.merge(Moments.from_values(part))
-    expected = Moments.from_values(value for part in parts for value in part)
+        joined = joined.merge(moments_from_values(part))
+    expected = moments_from_values(value for part in parts for value in part)
     assert joined.count == expected.count
     assert joined.mean == pytest.approx(expected.mean, abs=1e-6)
     assert joined.deviation == pytest.approx(expected.deviation, rel=1e-6, abs=1e-5)
 
 
 def test_variance_is_accurate_with_a_large_mean() -> None:
-    assert Moments.from_values([1e9 + 1, 1e9 + 2, 1e9 + 3]).variance == pytest.approx(1.0)
+    assert moments_from_values([1e9 + 1, 1e9 + 2, 1e9 + 3]).variance == pytest.approx(1.0)
 
 
 def test_hour_of_week_uses_the_job_time_zone() -> None:

@@ -14,11 +14,10 @@ from engine.proof.merkle import (
     Frontier,
     consistency_proof,
     inclusion_proof,
-    is_included,
     leaf_hash,
     root_of,
 )
-from tests.kit.merkle import is_consistent
+from tests.kit.merkle import is_consistent, is_included
 from tests.kit.sizes import fewer_examples
 
 DATA = ["", "00", "10", "2021", "3031", "40414243", "5051525354555657"]

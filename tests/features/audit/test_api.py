@@ -14,13 +14,12 @@ import pytest
 from engine.core.ids import new_salt
 from engine.proof.check import Checker, check
 from engine.proof.head import AuditHead
-from engine.proof.merkle import is_included
 from engine.proof.record import BLOCK
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, scratch_door
-from tests.kit.merkle import is_consistent
+from tests.kit.merkle import is_consistent, is_included
 
 ROOT = bearer(ADMIN)
 AUDIT = "/api/v1/audit"

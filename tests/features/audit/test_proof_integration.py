@@ -20,10 +20,10 @@ from engine.history.audit.tree import AuditPosition, AuditTree
 from engine.history.store import History
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.head import AuditHead, fingerprint
-from engine.proof.merkle import is_included, root_of
+from engine.proof.merkle import root_of
 from engine.proof.record import BLOCK, AuditRecord, leaf_of
 from tests.features.audit.audit import fill
-from tests.kit.merkle import is_consistent
+from tests.kit.merkle import is_consistent, is_included
 from tests.kit.sizes import fewer_examples, sampled
 
 KEY = Ed25519PrivateKey.from_private_bytes(bytes(32))
