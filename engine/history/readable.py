@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import duckdb
 
@@ -114,6 +114,18 @@ class VisibleHistory:
             for view in self._views:
                 cursor.execute(view)
             yield cursor
+
+
+def fetch_all(history: Readable, query: str, parameters: object = None) -> list[tuple[Any, ...]]:
+    """Run a query on a cursor of its own, and return all rows."""
+    with history.cursor() as db:
+        return db.execute(query, parameters).fetchall()
+
+
+def fetch_one(history: Readable, query: str, parameters: object = None) -> tuple[Any, ...] | None:
+    """Run a query on a cursor of its own, and return the first row, if there is one."""
+    with history.cursor() as db:
+        return db.execute(query, parameters).fetchone()
 
 
 class Ended(NamedTuple):

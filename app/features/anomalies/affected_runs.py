@@ -11,7 +11,7 @@ from analytics.models.detector import current_name, examined_series, judge
 from analytics.models.runs import Runs
 from app.features.anomalies.schemas import AnomalyRuns
 from engine.core.clock import HOUR_US, rfc3339
-from engine.history.readable import Readable, read_job_metrics, read_job_runs
+from engine.history.readable import Readable, fetch_all, read_job_metrics, read_job_runs
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding
 from engine.model.jobs.job import Job
@@ -34,8 +34,7 @@ def affected_runs(history: Readable, finding: Finding, job: Job | None) -> Anoma
         "run": finding.execution_id,
         "most": LISTED_MAX,
     }
-    with history.cursor() as db:
-        hours = db.execute(sql("anomaly_runs"), parameters).fetchall()
+    hours = fetch_all(history, sql("anomaly_runs"), parameters)
     latest = sorted((run for *_, runs in hours for run in runs), reverse=True)[:LISTED_MAX]
     return {
         "total": sum(affected for *_, affected, _ in hours),

@@ -20,7 +20,7 @@ import orjson
 from engine.core.errors import ChronosError, NotReady, Problem
 from engine.core.ids import JobId, redriven_execution_id
 from engine.guard.caller import KEY_NAME_PREFIX
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.retention.policy import LegalHoldScope
 from engine.history.storage.sqlfiles import sql
 from engine.model.kinds import ValidatedResource
@@ -363,8 +363,7 @@ class _Resolver:
         return namespaces
 
     def _rows(self, query: str, **values: Any) -> list[tuple[Any, ...]]:
-        with self._history.cursor() as db:
-            return db.execute(sql(query), values).fetchall()
+        return fetch_all(self._history, sql(query), values)
 
 
 def _matching_names(pattern: str, names: Collection[str]) -> set[str]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import matches_name
@@ -82,8 +82,7 @@ class DueRuns:
         self._until = until
         self._jobs = {job.id: job for job in watched_jobs(view, namespace, patterns)}
         parameters = {"namespace": namespace, "since": since, "until": until}
-        with history.cursor() as db:
-            recorded = db.execute(sql("trial_jobs"), parameters).fetchall()
+        recorded = fetch_all(history, sql("trial_jobs"), parameters)
         former = {workflow_id(key) for key, name in recorded if matches_name(patterns, key, name)}
         self._ids = [*former | self._jobs.keys()]
         self._jobs |= {key: job for key in former if (job := view.job(key))}
@@ -120,8 +119,7 @@ class DueRuns:
         """
         parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
         parameters |= {"excluded": EXCLUDED, "open": [run.id for run in open_runs]}
-        with self._history.cursor() as db:
-            rows = db.execute(sql("trial_runs"), parameters).fetchall()
+        rows = fetch_all(self._history, sql("trial_runs"), parameters)
         outcomes: Counter[str] = Counter()
         recorded_counts: Counter[JobId] = Counter()
         for job_id, outcome, is_scheduled, first, last, fires, retried, _ in rows:
@@ -159,10 +157,9 @@ class DueRuns:
         calendar has changed, or it is a heartbeat, whose times follow its pings.
         """
         parameters = {"namespace": self._namespace, "since": self._since}
-        with self._history.cursor() as db:
-            changed = {
-                row[0] for row in db.execute(sql("trial_changed_jobs"), parameters).fetchall()
-            }
+        changed = {
+            row[0] for row in fetch_all(self._history, sql("trial_changed_jobs"), parameters)
+        }
         calendars = {
             calendar.name
             for calendar in self._view.calendars()
@@ -183,8 +180,6 @@ class DueRuns:
         """Return a time series of finished run counts, omitting intervals without runs."""
         parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
         parameters |= {"excluded": EXCLUDED, "step": step_us}
-        with self._history.cursor() as db:
-            return [
-                RunCountPoint(*row)
-                for row in db.execute(sql("trial_points"), parameters).fetchall()
-            ]
+        return [
+            RunCountPoint(*row) for row in fetch_all(self._history, sql("trial_points"), parameters)
+        ]

@@ -28,6 +28,7 @@ from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.history.queries.costs import CostSums
 from engine.history.queries.history import Queries
+from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
 
 if TYPE_CHECKING:
@@ -77,10 +78,9 @@ def recommend_savings(source: CostSource, now: Instant) -> Savings:
 
 def _outcomes(source: CostSource, now: Instant) -> list[RunOutcomeCounts]:
     values = {"since": now - 2 * COST_LOOKBACK_US, "cut": now - COST_LOOKBACK_US, "until": now}
-    with source.history.cursor() as db:
-        return [
-            RunOutcomeCounts(*row) for row in db.execute(sql("cost_failing"), values).fetchall()
-        ]
+    return [
+        RunOutcomeCounts(*row) for row in fetch_all(source.history, sql("cost_failing"), values)
+    ]
 
 
 def _savings_for_costliest_jobs(
@@ -116,8 +116,7 @@ def _oversized_containers(
     }
     middle = (past.since + past.until) // 2
     values = {"since": past.since, "cut": middle, "until": past.until, "jobs": [*sizes]}
-    with source.history.cursor() as db:
-        rows = db.execute(sql("cost_memory"), values).fetchall() if sizes else []
+    rows = fetch_all(source.history, sql("cost_memory"), values) if sizes else []
     for usage in (MemoryUsage(*row) for row in rows):
         key, allocated = latest[usage.job_id], sizes[usage.job_id]
         if (enough := recommended_memory(usage, allocated)) is None:

@@ -12,7 +12,7 @@ from app.features.gitops.digests import enabled_in
 from app.features.gitops.plan import is_switched, live_resource
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.document_keys import JOB
 from engine.model.jobs.job import Document
@@ -61,8 +61,7 @@ class Drift:
     def _switched_by(self, key: str) -> str:
         job = self._view.job(key.partition("/")[2])
         self._history.wait_for(self._view.applied_index, HISTORY_WAIT_S)
-        with self._history.cursor() as db:
-            row = db.execute(sql("job_switched_by"), {"job_id": job.id if job else ""}).fetchone()
+        row = fetch_one(self._history, sql("job_switched_by"), {"job_id": job.id if job else ""})
         return str(row[0]) if row else "unknown"
 
     def _versioned_edits(self, key: str, record: SyncedResource) -> list[DriftedField]:

@@ -11,6 +11,7 @@ from app.api.problems import Reply, answer, not_found
 from app.api.routing import ApiRouter
 from app.features.history.schemas import HistoryPruned, ImportDeleted
 from app.features.history.writes import WAIT_S, carry_out
+from engine.history.readable import fetch_all
 from engine.history.storage.run_rows import imported_by
 from engine.history.store import History
 from engine.state.messages.imports import DeleteHistory, PruneHistory
@@ -67,11 +68,9 @@ def _labels(history: History) -> list[str]:
         WHERE action = 'import_executions' AND outcome = 'accepted' AND target <> ''
         UNION SELECT node_id[8:] FROM executions WHERE starts_with(node_id, 'import:') ORDER BY 1
     """
-    with history.cursor() as db:
-        return [label for (label,) in db.execute(query).fetchall()]
+    return [label for (label,) in fetch_all(history, query)]
 
 
 def _count_runs(history: History, label: str) -> int:
-    with history.cursor() as db:
-        query = "SELECT count(*) FROM executions WHERE node_id = ?"
-        return int(db.execute(query, [imported_by(label)]).fetchall()[0][0])
+    query = "SELECT count(*) FROM executions WHERE node_id = ?"
+    return int(fetch_all(history, query, [imported_by(label)])[0][0])

@@ -14,6 +14,7 @@ from app.features.imports.writes import candidate_ids, owner_of
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
+from engine.history.readable import fetch_all
 from engine.model.runs.finished_run import FinishedRun, parse_finished
 from engine.state.messages.imports import ImportedJob
 
@@ -140,6 +141,5 @@ def _stored_jobs(history: History, run_ids: Collection[str]) -> list[tuple[str, 
     """Return the ID of each of these runs that is in the history, with the ID of its job."""
     if not run_ids:
         return []
-    with history.cursor() as db:
-        query = "SELECT id, job_id FROM executions WHERE id IN (SELECT unnest(?))"
-        return db.execute(query, [list(run_ids)]).fetchall()
+    query = "SELECT id, job_id FROM executions WHERE id IN (SELECT unnest(?))"
+    return fetch_all(history, query, [list(run_ids)])

@@ -12,6 +12,7 @@ from app.features.jobs.schemas import EditedJob, EditEffect, Job, ListedJob, Rec
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
+from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View
@@ -58,9 +59,8 @@ def add_recent_runs(
 def _latest_runs(
     services: Services, job_ids: list[str], most: int, since_us: Instant
 ) -> dict[str, list[RecentRun]]:
-    with services.history.cursor() as db:
-        values = {"jobs": job_ids, "most": most, "since": since_us}
-        rows = db.execute(sql("latest_runs"), values).fetchall()
+    values = {"jobs": job_ids, "most": most, "since": since_us}
+    rows = fetch_all(services.history, sql("latest_runs"), values)
     runs: dict[str, list[RecentRun]] = defaultdict(list)
     for job_id, identity, scheduled_us, duration_ms, failed in rows:
         runs[job_id].append(

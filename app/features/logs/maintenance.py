@@ -15,6 +15,7 @@ from engine.core.clock import HOUR_US
 from engine.core.containment import contained
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import ExecutionId
+from engine.history.readable import fetch_all
 from engine.history.retention.expiry import bind_condition, held_runs
 from engine.logs.rewriting import erase_names
 from engine.logs.store import LogFile, LogId
@@ -46,8 +47,7 @@ def known_runs(node: NodeContext, logs: Iterable[LogId]) -> set[ExecutionId]:
     open_runs = {run for run in runs if node.view.execution(run)}
     if not node.history.wait_for(node.view.applied_index, HISTORY_WAIT_S):
         raise NotReady("the history has not caught up")
-    with node.history.cursor() as db:
-        rows = db.execute(_RECORDED, {"ids": ",".join(runs)}).fetchall()
+    rows = fetch_all(node.history, _RECORDED, {"ids": ",".join(runs)})
     return open_runs | {run for (run,) in rows}
 
 
@@ -128,8 +128,7 @@ class LogMaintenance:
         held = self._node.history.held()
         query = f"SELECT id FROM ({held_runs(held.condition)}) WHERE id IN ({_IDS})"  # noqa: S608  # trusted SQL
         values = held.values | {"ids": ",".join(file.id.execution_id for file in files)}
-        with self._node.history.cursor() as db:
-            return {run for (run,) in db.execute(*bind_condition(query, values)).fetchall()}
+        return {run for (run,) in fetch_all(self._node.history, *bind_condition(query, values))}
 
     def _is_open(self, log_id: LogId) -> bool:
         run = self._node.view.execution(log_id.execution_id)

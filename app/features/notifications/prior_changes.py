@@ -7,7 +7,7 @@ import orjson
 from app.api.merge import differing_fields
 from app.features.notifications.schemas import PriorChange
 from engine.core.clock import DAY_US, rfc3339
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.incident import Incident
 from engine.model.workflows.workflow import workflow_id
@@ -29,8 +29,7 @@ def changes_before(view: View, history: Readable, incident: Incident) -> list[Pr
         "since": min(previous_us, incident.opened_us - DAY_US),
         "until": incident.opened_us,
     }
-    with history.cursor() as db:
-        rows = db.execute(sql("prior_changes"), parameters).fetchall()
+    rows = fetch_all(history, sql("prior_changes"), parameters)
     changes: list[PriorChange] = []
     for at_us, kind, name, by, listed, before, after in rows:
         fields = orjson.loads(listed or "[]")

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.failure_text import beyond_error
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.health import Health
 from engine.model.runs.execution import Status
@@ -119,8 +119,7 @@ def _first_failures(
         if not jobs:
             break
         values = {"jobs": list(jobs), "missed": list(missed), "since": start_us}
-        with services.history.cursor() as db:
-            rows = db.execute(sql("failing_since"), values).fetchall()
+        rows = fetch_all(services.history, sql("failing_since"), values)
         jobs = set()
         for job_id, has_succeeded, first_us, count in rows:
             first[job_id] = first_us

@@ -47,6 +47,7 @@ from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import qualified_ref
 from engine.history.export.exporter import export_progress
+from engine.history.readable import fetch_one
 from engine.history.retention.window import window_notice
 from engine.model.kinds.query import is_level_6_chart
 from engine.model.kinds.report import ReportPart
@@ -357,8 +358,7 @@ class ReportGenerator:
         former_id = services.queries.former_job_id(name)
         if former_id and services.view.job(former_id):
             return former_id, former_id
-        with services.history.cursor() as db:
-            row = db.execute(_JOB_IN_HISTORY, [name]).fetchone()
+        row = fetch_one(services.history, _JOB_IN_HISTORY, [name])
         if row is None:
             raise unknown_job(services, ref, namespace)
         return name, former_id or row[0]

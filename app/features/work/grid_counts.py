@@ -15,7 +15,7 @@ import orjson
 from app.features.work.past_schedules import PastSchedules
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.runs.context import Trigger, fire_time_key
@@ -74,8 +74,7 @@ class DayCounter:
         for key, work in unfinished.items():
             if key == fire_time_key(work.job_id, work.fire_us):
                 reopened[work.job_id].append(work.fire_us)
-        with self._history.cursor() as db:
-            rows = db.execute(sql("work_grid"), self._parameters([*unfinished])).fetchall()
+        rows = fetch_all(self._history, sql("work_grid"), self._parameters([*unfinished]))
         parse = cache(_parse_counts)
         for job_id, days, counts, ranges, repeats in rows:
             job, row = self._jobs[job_id], self._rows[job_id]

@@ -12,7 +12,7 @@ import orjson
 
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.document import document_timing
 from engine.model.jobs.job import Job, JobSpec
@@ -35,8 +35,7 @@ class PastSchedules:
     @cached_property
     def changes(self) -> dict[JobId, list[JobChange]]:
         """The versions of each job, oldest first."""
-        with self._history.cursor() as db:
-            rows = db.execute(sql("job_timings"), {"jobs": self._job_ids}).fetchall()
+        rows = fetch_all(self._history, sql("job_timings"), {"jobs": self._job_ids})
         changes = defaultdict[JobId, list[JobChange]](list)
         for job_id, *change in rows:
             changes[job_id].append(JobChange(*change))

@@ -16,7 +16,7 @@ from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.history.queries.work import FOREVER_US, read_work
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.runs.context import fire_time_key
@@ -218,5 +218,4 @@ class PastWork:
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
 
     def _query(self, name: str, **parameters: Any) -> list[Any]:
-        with self._history.cursor() as db:
-            return db.execute(sql(name), parameters).fetchall()
+        return fetch_all(self._history, sql(name), parameters)

@@ -24,7 +24,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import (
@@ -320,8 +320,7 @@ class RepairPlanner:
     ) -> RepairItem | LeftOut:
         """Continue a workflow from its latest run, which may be a repeat that was cancelled."""
         parameters = {"job": job.id, "work": work.key, "run": work.run, "since": work.decided_index}
-        with self._history.cursor() as db:
-            row = db.execute(sql("last_started_run"), parameters).fetchone()
+        row = fetch_one(self._history, sql("last_started_run"), parameters)
         if row is None or (run := self._queries.execution(row[0])) is None:
             return structs.replace(item, action=Action.RUN)
         try:

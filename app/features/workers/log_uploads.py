@@ -10,6 +10,7 @@ from app.node.context import NodeContext
 from engine.core.clock import DAY_US
 from engine.core.errors import NotReady
 from engine.guard.caller import access_of
+from engine.history.readable import fetch_all
 from engine.logs.store import FINISHED, LogId, Piece
 
 AGE_US_MAX: Final = 30 * DAY_US
@@ -62,6 +63,5 @@ def _ended_attempts(node: NodeContext, worker: str, logs: set[LogId]) -> dict[Lo
         "worker": worker,
         "ids": ",".join(log.execution_id for log in logs),
     }
-    with node.history.cursor() as db:
-        rows = db.execute(_ENDED, values).fetchall()
+    rows = fetch_all(node.history, _ENDED, values)
     return {LogId(run, attempt): namespace for run, attempt, namespace in rows}

@@ -18,7 +18,7 @@ from engine.core.ids import new_salt
 from engine.history.audit.leaves import HAS_ACTOR, HAS_CONTENTS, ID, WHAT, WHO
 from engine.history.audit.redaction import Contents, is_about, redacted
 from engine.history.export.files import mark_for_rewrite
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.schema import (
     AUDIT,
     INCIDENTS,
@@ -64,12 +64,12 @@ class _Record(NamedTuple):
 
 def keys_of(history: Readable, person: str) -> list[str]:
     """Return the names of a person's API keys, including deleted ones."""
-    with history.cursor() as db:
-        rows = db.execute(
-            "SELECT DISTINCT name FROM resource_versions "
-            "WHERE kind = 'key' AND json_extract_string(config, '$.owner') = ? ORDER BY name",
-            [person],
-        ).fetchall()
+    rows = fetch_all(
+        history,
+        "SELECT DISTINCT name FROM resource_versions "
+        "WHERE kind = 'key' AND json_extract_string(config, '$.owner') = ? ORDER BY name",
+        [person],
+    )
     return [name for (name,) in rows]
 
 

@@ -14,7 +14,7 @@ import msgspec
 from engine.history.audit.export import count_strays, select_rows
 from engine.history.audit.leaves import HAS_ACTOR, LOGGED, RECORD
 from engine.history.audit.tree import BLOCKS_AT_ONCE, AuditPosition, AuditTreeSnapshot
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.proof.amendments import Amendments, Blank, restart_faults
 from engine.proof.check import differences, stray_faults
 from engine.proof.merkle import root_of
@@ -96,12 +96,12 @@ class AuditScan:
         """Return those of `people` who have an audit record whose actor was not erased."""
         if not people:
             return set()
-        with self._history.cursor() as db:
-            rows = db.execute(
-                "SELECT DISTINCT person FROM audit "  # noqa: S608  # trusted SQL
-                f"WHERE person IN (SELECT unnest(?::VARCHAR[])) AND {HAS_ACTOR}",
-                [people],
-            ).fetchall()
+        rows = fetch_all(
+            self._history,
+            "SELECT DISTINCT person FROM audit "  # noqa: S608  # trusted SQL
+            f"WHERE person IN (SELECT unnest(?::VARCHAR[])) AND {HAS_ACTOR}",
+            [people],
+        )
         return {person for (person,) in rows}
 
     def _compare(

@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 import duckdb
 
 from engine.history.audit.leaves import HASHED
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_one
 from engine.history.storage.derived import transaction
 from engine.proof.merkle import consistency_proof, inclusion_proof, node_hash, root_of, split
 from engine.proof.record import BLOCK, HASH_BYTES, split_hashes
@@ -122,10 +122,7 @@ class AuditTree:
         self._tail, self._last = leaves[full * BLOCK :], AuditPosition(*rows[-1][:2])
 
     def _hashes_of(self, number: int) -> bytes:
-        with self._history.cursor() as db:
-            row = db.execute(
-                "SELECT hashes FROM audit_blocks WHERE number = ?", [number]
-            ).fetchone()
+        row = fetch_one(self._history, "SELECT hashes FROM audit_blocks WHERE number = ?", [number])
         return bytes(row[0]) if row else b""
 
 

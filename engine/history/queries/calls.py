@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 
 STEPS: Final = 8
@@ -23,8 +23,7 @@ class JobCalls(NamedTuple):
 
 def calls_of_jobs(history: Readable, since_us: Instant) -> list[JobCalls]:
     """Return latency histograms of the attempts that finished since `since_us`, by job."""
-    with history.cursor() as db:
-        rows = db.execute(sql("calls_of_jobs"), {"since": since_us}).fetchall()
+    rows = fetch_all(history, sql("calls_of_jobs"), {"since": since_us})
     return [JobCalls(*row) for row in rows]
 
 

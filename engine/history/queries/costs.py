@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 
@@ -120,8 +120,7 @@ class RunCounts(NamedTuple):
 
 def count_runs(history: Readable, since: Instant, until: Instant) -> dict[JobId, RunCounts]:
     """Count the runs of each job that finished in a window, whether or not they have a price."""
-    with history.cursor() as db:
-        rows = db.execute(sql("cost_run_counts"), {"since": since, "until": until}).fetchall()
+    rows = fetch_all(history, sql("cost_run_counts"), {"since": since, "until": until})
     return {job_id: RunCounts(*counts) for job_id, *counts in rows}
 
 
@@ -130,8 +129,7 @@ def versions_run_in(
 ) -> list[JobVersionUsage]:
     """Return the job versions with runs that finished in a window, for all or some jobs."""
     values = {"since": since, "until": until, "jobs": jobs}
-    with history.cursor() as db:
-        rows = db.execute(sql("cost_versions"), values).fetchall()
+    rows = fetch_all(history, sql("cost_versions"), values)
     return [
         JobVersionUsage(
             job_id=row[0],
@@ -154,8 +152,7 @@ def step_runs(history: Readable, since: Instant, workflows: Sequence[JobId]) -> 
     This is the SQL equivalent of `governing_workflows`.
     """
     values = {"since": since, "workflows": workflows}
-    with history.cursor() as db:
-        return [row[0] for row in db.execute(sql("cost_step_runs"), values).fetchall()]
+    return [row[0] for row in fetch_all(history, sql("cost_step_runs"), values)]
 
 
 def sum_costs(
@@ -200,8 +197,7 @@ def sum_costs(
         only_some=only_some, job_days=", (job_id, job_version, day)" * by_job_and_day
     )
     jobs, days, by_pool, job_days = {}, {}, {}, {}
-    with history.cursor() as db:
-        rows: list[tuple[Any, ...]] = db.execute(query, values).fetchall()
+    rows: list[tuple[Any, ...]] = fetch_all(history, query, values)
     for job_id, version, day, pool, *numbers in rows:
         sums = CostSums(*map(int, numbers))
         if job_id is not None and day is not None:

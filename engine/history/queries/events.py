@@ -9,7 +9,7 @@ import msgspec
 import orjson
 
 from engine.core.ids import ExecutionId, Instant
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.event_filter import EventBloomFilter
 from engine.history.storage.sqlfiles import sql
 from engine.model.events.event import DATA
@@ -83,8 +83,7 @@ def runs_of_accepted_events(
     history.catch_up()  # the filter knows only the events that are written
     if not (marks := history.marks.possibly_present(marks)):
         return {}
-    with history.cursor() as db:
-        return dict(db.execute(sql("taken_events"), {"marks": marks}).fetchall())
+    return dict(fetch_all(history, sql("taken_events"), {"marks": marks}))
 
 
 def latest_events(
@@ -92,11 +91,9 @@ def latest_events(
 ) -> list[TriggerEventRecord]:
     """Return the latest events that a trigger accepted or ignored, newest first."""
     parameters = {"namespace": namespace, "trigger": trigger, "most": most}
-    with history.cursor() as db:
-        return [
-            TriggerEventRecord(*row)
-            for row in db.execute(sql("latest_events"), parameters).fetchall()
-        ]
+    return [
+        TriggerEventRecord(*row) for row in fetch_all(history, sql("latest_events"), parameters)
+    ]
 
 
 def event_log(
@@ -108,6 +105,5 @@ def event_log(
     """
     if not triggers:
         return []
-    with history.cursor() as db:
-        rows = db.execute(sql("event_log"), {"triggers": [*triggers], "most": most}).fetchall()
+    rows = fetch_all(history, sql("event_log"), {"triggers": [*triggers], "most": most})
     return [(trigger, TriggerEventRecord(*values)) for trigger, *values in rows]

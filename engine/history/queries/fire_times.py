@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 
 
@@ -54,15 +54,13 @@ def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> lis
         *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
         *("scheduled_us", "until_us", "started_us", "completed_us", "cause_line", "reason_code"),
     )
-    with history.cursor() as db:
-        rows = db.execute(sql("fire_time"), {"job_id": job_id, "at": at_us}).fetchall()
+    rows = fetch_all(history, sql("fire_time"), {"job_id": job_id, "at": at_us})
     return [FireTimeDecision(**dict(zip(names, row, strict=True))) for row in rows]
 
 
 def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[JobChange]:
     """Return a job's changes up to a time and the next change after it, newest first."""
-    with history.cursor() as db:
-        rows = db.execute(sql("job_changes"), {"job_id": job_id, "at": at_us}).fetchall()
+    rows = fetch_all(history, sql("job_changes"), {"job_id": job_id, "at": at_us})
     return [
         JobChange(
             change=row[0],
@@ -78,6 +76,5 @@ def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[Job
 
 def was_backfilled(history: Readable, backfill_id: str) -> bool:
     """Return whether a backfill with this id was ever started."""
-    with history.cursor() as db:
-        row = db.execute(sql("backfill_started"), {"id": backfill_id}).fetchone()
+    row = fetch_one(history, sql("backfill_started"), {"id": backfill_id})
     return bool(row and row[0])

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 
 
@@ -40,15 +40,13 @@ class PingedRun(NamedTuple):
 
 def ping_summaries(history: Readable, jobs: Collection[JobId]) -> dict[JobId, PingSummary]:
     """Return the ping summary of each heartbeat job, omitting jobs that have no data."""
-    with history.cursor() as db:
-        rows = db.execute(sql("reported"), {"jobs": list(jobs)}).fetchall()
+    rows = fetch_all(history, sql("reported"), {"jobs": list(jobs)})
     return {row[0]: PingSummary(row[1], row[2], (row[3] or {}).get("ms"), row[4]) for row in rows}
 
 
 def pinged_runs(history: Readable, job_id: JobId, most: int) -> list[PingedRun]:
     """Return the latest runs of a heartbeat job, newest first."""
-    with history.cursor() as db:
-        rows = db.execute(sql("reported_runs"), {"job_id": job_id, "most": most}).fetchall()
+    rows = fetch_all(history, sql("reported_runs"), {"job_id": job_id, "most": most})
     return [PingedRun(*row) for row in rows]
 
 
@@ -57,5 +55,4 @@ def status_flips(
 ) -> list[tuple[Instant, bool]]:
     """Return the times at which a job began to fail or be missed (False) or recovered (True)."""
     values = {"job_id": job_id, "since": since, "until": until}
-    with history.cursor() as db:
-        return db.execute(sql("turns"), values).fetchall()
+    return fetch_all(history, sql("turns"), values)

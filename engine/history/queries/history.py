@@ -21,7 +21,15 @@ from engine.history.queries.attempts import attempts, attempts_detail, injection
 from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
-from engine.history.readable import ANY_TIME, Ended, Readable, read_job_metrics, read_job_runs
+from engine.history.readable import (
+    ANY_TIME,
+    Ended,
+    Readable,
+    fetch_all,
+    fetch_one,
+    read_job_metrics,
+    read_job_runs,
+)
 from engine.history.retention.requests import read_deletions
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile
@@ -203,8 +211,7 @@ class Queries:
 
     def replays_of(self, execution_id: ExecutionId, most: int) -> list[Document]:
         """Return up to `most` finished replays of a run, oldest first."""
-        with self._history.cursor() as db:
-            rows = db.execute(sql("replays_of"), {"id": execution_id, "most": most}).fetchall()
+        rows = fetch_all(self._history, sql("replays_of"), {"id": execution_id, "most": most})
         return [{"id": row[0], "status": row[1], "scheduled_time": rfc3339(row[2])} for row in rows]
 
     def find_imported(
@@ -243,18 +250,15 @@ class Queries:
 
     def last_successes(self, jobs: Collection[JobId]) -> dict[JobId, Instant]:
         """Return when each job's last successful run ended, ignoring runs over a year old."""
-        with self._history.cursor() as db:
-            return dict(db.execute(sql("last_successes"), {"jobs": list(jobs)}).fetchall())
+        return dict(fetch_all(self._history, sql("last_successes"), {"jobs": list(jobs)}))
 
     def last_metrics(self, jobs: Collection[JobId]) -> list[tuple[JobId, str, float]]:
         """Return the metrics, CPU time and peak memory of each job's last successful run."""
-        with self._history.cursor() as db:
-            return db.execute(sql("last_metrics"), {"jobs": list(jobs)}).fetchall()
+        return fetch_all(self._history, sql("last_metrics"), {"jobs": list(jobs)})
 
     def tallies(self, since_us: Instant) -> dict[JobId, tuple[int, int]]:
         """Return each job's number of evaluated runs, and of those that failed or were missed."""
-        with self._history.cursor() as db:
-            rows = db.execute(sql("tallies"), {"since": since_us}).fetchall()
+        rows = fetch_all(self._history, sql("tallies"), {"since": since_us})
         return {job: (runs, failed) for job, runs, failed in rows}
 
     def versions(self, job_id: JobId) -> list[Document]:
@@ -267,8 +271,7 @@ class Queries:
         return versions[0] if versions else None
 
     def _versions(self, job_id: JobId, number: int | None) -> list[Document]:
-        with self._history.cursor() as db:
-            rows = db.execute(sql("versions"), {"job_id": job_id, "version": number}).fetchall()
+        rows = fetch_all(self._history, sql("versions"), {"job_id": job_id, "version": number})
         return [
             {
                 "job_id": row[0],
@@ -289,9 +292,8 @@ class Queries:
         `failures_of` returns the number of failures from which a job has not recovered.
         """
         window = {"since": now_us - window_us, "until": now_us}
-        with self._history.cursor() as db:
-            limits = {"late_ms": LATE_MS, "most": ATTENTION_MAX}
-            rows = db.execute(sql("attention"), window | limits).fetchall()
+        limits = {"late_ms": LATE_MS, "most": ATTENTION_MAX}
+        rows = fetch_all(self._history, sql("attention"), window | limits)
         problems = [
             {
                 "job_id": job_id,
@@ -379,8 +381,7 @@ class Queries:
             "until": until,
             "known_by": known_by,
         }
-        with self._history.cursor() as db:
-            rows = db.execute(sql("load_hours"), values).fetchall()
+        rows = fetch_all(self._history, sql("load_hours"), values)
         return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
 
     def runs_of_jobs(
@@ -400,16 +401,14 @@ class Queries:
         # A job that puts a date into its names would otherwise have any number of metrics.
         metrics_max = limits.REPORTED_VALUES.maximum + len(BUILT_IN_METRICS)
         values = {"job_id": job_id, "most": most, "metrics_max": metrics_max, **ended._asdict()}
-        with self._history.cursor() as db:
-            return db.execute(sql("metric_statistics"), values).fetchall()
+        return fetch_all(self._history, sql("metric_statistics"), values)
 
     def job_quantiles(
         self, job_id: JobId, ended: Ended = ANY_TIME
     ) -> tuple[list[float] | None, list[float] | None]:
         """Return the p50, p90, p95 and p99 of a job's durations and of its lateness, in ms."""
-        with self._history.cursor() as db:
-            values = {"job_id": job_id, **ended._asdict()}
-            durations, latenesses = db.execute(sql("job_quantiles"), values).fetchall()[0]
+        values = {"job_id": job_id, **ended._asdict()}
+        durations, latenesses = fetch_all(self._history, sql("job_quantiles"), values)[0]
         return durations, latenesses
 
     def week_profile(self, job_id: JobId, ended: Ended = ANY_TIME) -> list[HourOfWeek]:
@@ -424,9 +423,8 @@ class Queries:
     def former_job_id(self, full_name: str) -> JobId | None:
         """Return the ID of the job that last had a `namespace/name`, if the history knows one."""
         namespace, _, name = full_name.partition("/")
-        with self._history.cursor() as db:
-            values = {"namespace": namespace, "name": name}
-            row = db.execute(sql("former_job_id"), values).fetchone()
+        values = {"namespace": namespace, "name": name}
+        row = fetch_one(self._history, sql("former_job_id"), values)
         return row[0] if row else None
 
     def job_stats(self, job_id: JobId, window_us: int, now_us: Instant) -> Document:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import orjson
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document
@@ -55,27 +55,23 @@ def advice_runs(
 
 def count_runs(history: Readable) -> int:
     """Return the number of finished runs in the history."""
-    with history.cursor() as db:
-        return int(db.execute("SELECT count(*) FROM executions").fetchall()[0][0])
+    return int(fetch_all(history, "SELECT count(*) FROM executions")[0][0])
 
 
 def hourly_starts(history: Readable, since_us: Instant, until_us: Instant) -> dict[int, int]:
     """Return the number of scheduled runs due in a window, by hour since the epoch."""
     window = {"since": since_us, "until": until_us}
-    with history.cursor() as db:
-        return dict(db.execute(sql("hourly_starts"), window).fetchall())
+    return dict(fetch_all(history, sql("hourly_starts"), window))
 
 
 def starts_by_minute(history: Readable, since_us: Instant) -> dict[int, int]:
     """Return the number of scheduled runs since `since_us`, by minute of the day in UTC."""
-    with history.cursor() as db:
-        return dict(db.execute(sql("starts_by_minute"), {"since": since_us}).fetchall())
+    return dict(fetch_all(history, sql("starts_by_minute"), {"since": since_us}))
 
 
 def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
     """Return the median duration of each job's runs since `since_us`, in milliseconds."""
-    with history.cursor() as db:
-        return dict(db.execute(sql("usual_durations"), {"since": since_us}).fetchall())
+    return dict(fetch_all(history, sql("usual_durations"), {"since": since_us}))
 
 
 class RunSpan(NamedTuple):
@@ -94,27 +90,21 @@ def recent_spans(
     """Return up to `most` automatic runs of each job in a period, the latest first."""
     parameters = {"jobs": jobs, "since": since_us, "until": until_us, "most": most}
     spans = defaultdict(list)
-    with history.cursor() as db:
-        for job_id, *row in db.execute(sql("recent_spans"), parameters).fetchall():
-            spans[job_id].append(RunSpan(*row))
+    for job_id, *row in fetch_all(history, sql("recent_spans"), parameters):
+        spans[job_id].append(RunSpan(*row))
     return spans
 
 
 def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
     """Return the median duration of a job's last 100 runs in ms, or None if it has none."""
-    with history.cursor() as db:
-        row = db.execute(sql("usual_duration"), {"job_id": job_id}).fetchone()
+    row = fetch_one(history, sql("usual_duration"), {"job_id": job_id})
     return row[0] if row else None
 
 
 def versions_with_comment(history: Readable, prefix: str) -> list[CommentedVersion]:
     """Return the job versions whose comment starts with `prefix`, newest first."""
     parameters = {"prefix": prefix, "most": COMMENTED_VERSIONS_MAX}
-    with history.cursor() as db:
-        return [
-            CommentedVersion(*row)
-            for row in db.execute(sql("noted_versions"), parameters).fetchall()
-        ]
+    return [CommentedVersion(*row) for row in fetch_all(history, sql("noted_versions"), parameters)]
 
 
 def imported_versions(
@@ -126,8 +116,7 @@ def imported_versions(
     """
     versions = defaultdict[JobId, list[ImportedVersion]](list)
     parameters = {"jobs": list(jobs), "prefix": prefix}
-    with history.cursor() as db:
-        for job, config, is_import in db.execute(sql("imported_versions"), parameters).fetchall():
-            document = recorded_document(orjson.loads(config))
-            versions[job].append(ImportedVersion(document, is_import))
+    for job, config, is_import in fetch_all(history, sql("imported_versions"), parameters):
+        document = recorded_document(orjson.loads(config))
+        versions[job].append(ImportedVersion(document, is_import))
     return versions

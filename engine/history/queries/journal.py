@@ -13,7 +13,7 @@ import orjson
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.events.event import (
     HOPS,
@@ -160,8 +160,7 @@ def _rows(history: Readable, query: str, after: LogPosition, upto: int, **more: 
         "upto": upto,
         "most": EVENTS_PER_READ,
     }
-    with history.cursor() as db:
-        return db.execute(sql(query), parameters | more).fetchall()
+    return fetch_all(history, sql(query), parameters | more)
 
 
 def _read_position(events: Sequence[JournalEvent], upto: int) -> LogPosition:
@@ -210,16 +209,12 @@ def latest_undelivered(
     """Return a subscription's latest undelivered events after a log entry, newest first."""
     filters = {"namespace": namespace, "subscription": subscription}
     parameters = filters | {"after": after, "most": most}
-    with history.cursor() as db:
-        return [
-            UndeliveredEvent(*row) for row in db.execute(sql("undelivered"), parameters).fetchall()
-        ]
+    return [UndeliveredEvent(*row) for row in fetch_all(history, sql("undelivered"), parameters)]
 
 
 def entry_before(history: Readable, at_us: Instant) -> int:
     """Return the last log entry that has rows from before a given time, or 0 if there is none."""
-    with history.cursor() as db:
-        row = db.execute(sql("entry_before"), {"at": at_us}).fetchone()
+    row = fetch_one(history, sql("entry_before"), {"at": at_us})
     return int(row[0]) if row and row[0] is not None else 0
 
 
@@ -241,8 +236,7 @@ def named_events_after(
 
 
 def _with_deleted_job(history: Readable, entry: JournalEvent) -> JournalEvent:
-    with history.cursor() as db:
-        row = db.execute(sql("last_job_name"), {"job": entry.job_id}).fetchone()
+    row = fetch_one(history, sql("last_job_name"), {"job": entry.job_id})
     return _with_name(entry, *row) if row else entry
 
 

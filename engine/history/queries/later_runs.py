@@ -7,7 +7,7 @@ from typing import NamedTuple
 from engine.core.ids import ExecutionId, Instant
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import NOT_CAPTURED, PastStep
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.context import RunContext, enclosing_work
@@ -32,8 +32,7 @@ def later_runs(
 ) -> list[LaterRun]:
     """Return the runs that ended after a workflow run, or after its last run of the same step."""
     parameters = {"run": run, "work": context.work, "fire": context.fire_us}
-    with history.cursor() as db:
-        rows = db.execute(sql("related_runs"), parameters).fetchall()
+    rows = fetch_all(history, sql("related_runs"), parameters)
     rebuilt = contexts_of(history, [identity for identity, work, *_ in rows if work is None])
     rows = [(identity, work or rebuilt[identity].work, *rest) for identity, work, *rest in rows]
     rows = [row for row in rows if context.work in enclosing_work(row[1])]
@@ -53,7 +52,6 @@ def later_runs(
 
 def superseded_work(history: Readable, since_us: Instant) -> dict[str, Instant]:
     """Return when workflows and steps were last marked or started again, by their work."""
-    with history.cursor() as db:
-        rows = db.execute(sql("superseded_work"), {"since": since_us}).fetchall()
+    rows = fetch_all(history, sql("superseded_work"), {"since": since_us})
     contexts = contexts_of(history, {run for run, _, _ in rows})
     return {contexts[run].work + path: at for run, path, at in rows if run in contexts}

@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.runs.backfill import merge_spans
 from engine.timing.schedule import Span
@@ -38,9 +38,8 @@ class TimeResetHistory:
 
         The earlier timestamp comes first.
         """
-        with self._history.cursor() as db:
-            parameters = {"at": at, "index": _NO_ENTRY}
-            before, after, _ = db.execute(sql("stamps_around"), parameters).fetchall()[0]
+        parameters = {"at": at, "index": _NO_ENTRY}
+        before, after, _ = fetch_all(self._history, sql("stamps_around"), parameters)[0]
         return before, after
 
     def ran_ahead(
@@ -54,8 +53,7 @@ class TimeResetHistory:
         """
         if not self._history.wait_for(through, WAIT_S):
             return None
-        with self._history.cursor() as db:
-            rows = db.execute(sql("ran_ahead"), {"index": index, "at": at}).fetchall()
+        rows = fetch_all(self._history, sql("ran_ahead"), {"index": index, "at": at})
         reopened: dict[JobId, list[tuple[Instant, ExecutionId]]] = defaultdict(list)
         ran: dict[JobId, list[Span]] = defaultdict(list)
         for job_id, open_us, execution_id, first_us, last_us in rows:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 
 
@@ -43,7 +43,4 @@ def failures_of(
         most: the maximum number of failures.
     """
     parameters = {"job_id": job_id, "host": host, "since": since_us, "most": most}
-    with history.cursor() as db:
-        return [
-            FailureRecovery(*row) for row in db.execute(sql("recoveries"), parameters).fetchall()
-        ]
+    return [FailureRecovery(*row) for row in fetch_all(history, sql("recoveries"), parameters)]

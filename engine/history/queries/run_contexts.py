@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.context import RunContext, Trigger, first_context
@@ -55,8 +55,7 @@ def contexts_of(history: Readable, runs: Collection[ExecutionId]) -> dict[Execut
 def _rows(history: Readable, query: str, runs: Collection[ExecutionId]) -> list[Any]:
     if not runs:
         return []
-    with history.cursor() as db:
-        return db.execute(sql(query), {"ids": [*runs]}).fetchall()
+    return fetch_all(history, sql(query), {"ids": [*runs]})
 
 
 def _rebuilt(origin: _Origin, earlier: Mapping[ExecutionId, RunContext]) -> RunContext:

@@ -11,7 +11,7 @@ import msgspec
 
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.runs.context import RunContext
 from engine.model.runs.outcome import Outcome
@@ -70,8 +70,7 @@ def read_work(
         "with_steps": with_steps,
         "most": most,
     }
-    with history.cursor() as db:
-        rows = db.execute(sql("work_of_jobs"), parameters).fetchall()
+    rows = fetch_all(history, sql("work_of_jobs"), parameters)
     return [msgspec.json.decode(text, type=WorkRecord) for (text,) in reversed(rows)]
 
 
@@ -88,10 +87,7 @@ def last_done(
     history: Readable, jobs: Collection[JobId], since_us: Instant
 ) -> dict[JobId, Instant]:
     """Return the time of each job's latest work after `since_us` that has succeeded."""
-    with history.cursor() as db:
-        return dict(
-            db.execute(sql("work_last_done"), {"jobs": [*jobs], "since": since_us}).fetchall()
-        )
+    return dict(fetch_all(history, sql("work_last_done"), {"jobs": [*jobs], "since": since_us}))
 
 
 def lost_runs(
@@ -119,8 +115,7 @@ def lost_runs(
         "namespace": namespace,
         "ids": None if ids is None else [*ids],
     }
-    with history.cursor() as db:
-        rows = db.execute(sql("work_lost"), parameters).fetchall()
+    rows = fetch_all(history, sql("work_lost"), parameters)
     return [LostRun(*row[: len(LostRun._fields)]) for row in rows]
 
 
@@ -140,8 +135,7 @@ def count_repaired(history: Readable, skips: Sequence[LostRun]) -> dict[Executio
 
 def partly_repaired(history: Readable, workflow: JobId, fires: list[Instant]) -> list[Instant]:
     """Return those fire times of a workflow in which a user repaired or marked a single step."""
-    with history.cursor() as db:
-        rows = db.execute(sql("repaired_steps"), {"job": workflow, "fires": fires}).fetchall()
+    rows = fetch_all(history, sql("repaired_steps"), {"job": workflow, "fires": fires})
     return [fire_us for (fire_us,) in rows]
 
 

@@ -9,7 +9,7 @@ from msgspec import field
 
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.model.workflows.checkpoint import StepMark, entry_keys
 from engine.state.messages.workflows import FlowPrepared, StepSpread
 
@@ -68,8 +68,7 @@ def records_of(history: Readable, run: ExecutionId) -> RunRecords:
     They are empty before version 4 of the Raft log format.
     """
     query = "SELECT step, data FROM workflow_records WHERE run_id = $run ORDER BY raft_index"
-    with history.cursor() as db:
-        rows = dict(db.execute(query, {"run": run}).fetchall())
+    rows = dict(fetch_all(history, query, {"run": run}))
     start = msgspec.json.decode(rows.pop("", "{}"), type=RunStart)
     lists = {node: msgspec.json.decode(data) for node, data in rows.items()}
     workers = {node: data["workers"] for node, data in lists.items() if isinstance(data, dict)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.runs.execution import Part
 from engine.model.workflows.checkpoint import StepMark
@@ -49,23 +49,21 @@ class PastStep(NamedTuple):
 
 def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:
     """Return the steps of a workflow run in the order in which they ended."""
-    with history.cursor() as db:
-        rows = db.execute(sql("workflow_steps"), {"run": run}).fetchall()
+    rows = fetch_all(history, sql("workflow_steps"), {"run": run})
     return [PastStep(*row) for row in rows]
 
 
 def run_of(history: Readable, execution_id: ExecutionId) -> Part | None:
     """Return the workflow run and step that a run belonged to, or None if it was no step."""
-    with history.cursor() as db:
-        row = db.execute(
-            "SELECT run_id, step, coalesce(item, -1) FROM workflow_steps "
-            "WHERE execution_id = $id LIMIT 1",
-            {"id": execution_id},
-        ).fetchone()
+    row = fetch_one(
+        history,
+        "SELECT run_id, step, coalesce(item, -1) FROM workflow_steps "
+        "WHERE execution_id = $id LIMIT 1",
+        {"id": execution_id},
+    )
     return Part(*row) if row else None
 
 
 def usual_steps_ms(history: Readable, workflow: JobId) -> dict[str, float]:
     """Return the typical duration in milliseconds of each workflow step that has run."""
-    with history.cursor() as db:
-        return dict(db.execute(sql("usual_steps"), {"job_id": workflow}).fetchall())
+    return dict(fetch_all(history, sql("usual_steps"), {"job_id": workflow}))

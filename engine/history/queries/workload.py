@@ -8,7 +8,7 @@ from typing import Any
 import pyarrow as pa
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable, read_job_runs
+from engine.history.readable import Readable, fetch_all, read_job_runs
 from engine.history.storage.sqlfiles import sql
 
 
@@ -77,8 +77,7 @@ def runs_in_window(
     Runs that were skipped because of their dependencies are included, without a start.
     """
     parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
-    with history.cursor() as db:
-        return db.execute(sql("batch_runs"), parameters).fetchall()
+    return fetch_all(history, sql("batch_runs"), parameters)
 
 
 def _table(history: Readable, name: str, parameters: dict[str, Any]) -> pa.Table:

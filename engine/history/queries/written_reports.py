@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.history import FOREVER_US
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 
 NEWEST: Final = (FOREVER_US, "")
@@ -49,6 +49,5 @@ def reports_written(
         "most": most,
         "offset": offset,
     }
-    with history.cursor() as db:
-        rows = db.execute(sql("reports_written"), values).fetchall()
+    rows = fetch_all(history, sql("reports_written"), values)
     return rows[0][0] if rows else 0, [WrittenReport(*row[1:]) for row in rows if row[1]]

@@ -11,6 +11,7 @@ from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339, to_datetime
+from engine.history.readable import fetch_all
 from engine.history.retention.expiry import bind_condition
 from engine.history.retention.policy import GRACE_US, Retention
 from engine.model.kinds.attestation import AttestationSpec, Deed
@@ -129,5 +130,4 @@ def _count_expired(services: Services, policy: Retention) -> int:
     """Return the number of runs that retention should have deleted by now."""
     expired = bind_condition(*policy.expiry_condition(services.clock.now_us() - GRACE_US))
     query = f"SELECT count(*) FROM executions WHERE {expired.sql}"  # noqa: S608  # no user input
-    with services.history.cursor() as cursor:
-        return int(cursor.execute(query, expired.values).fetchall()[0][0])
+    return int(fetch_all(services.history, query, expired.values)[0][0])
