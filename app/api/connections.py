@@ -18,6 +18,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from app.api.problems import failure
 from app.api.tls import HANDSHAKE_S, NAMES, certificate_names
 from app.api.wire import CapturingConnection
+from engine.core.waiting import wait_for_event
 
 IDLE_S: Final = 30
 """How long a connection may stay open without sending a complete request head."""
@@ -80,9 +81,7 @@ class Server(uvicorn.Server):
         """Update the Date header once a second, instead of polling for an exit every 0.1 s."""
         self._loop = asyncio.get_running_loop()
         while not await self.on_tick(0):
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(1):
-                    await self._exit_requested.wait()
+            await wait_for_event(self._exit_requested, 1)
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         """Start listening, with a shorter TLS handshake timeout and a long accept queue."""

@@ -17,6 +17,7 @@ from starlette.responses import StreamingResponse
 from app.client.connection import choose_node, connection_options
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
+from engine.core.waiting import wait_for_event
 
 PATH: Final = "/live/changes"
 DEBOUNCE_S: Final = 0.4
@@ -60,10 +61,7 @@ async def change_frames(query: str, token: str = "") -> AsyncIterator[bytes]:
     _listeners.add(listening)
     try:
         while not listening.done():
-            try:
-                async with asyncio.timeout(HEARTBEAT_S):
-                    await news.wait()
-            except TimeoutError:
+            if not await wait_for_event(news, HEARTBEAT_S):
                 yield b": nothing new\n\n"
                 continue
             await asyncio.sleep(DEBOUNCE_S)

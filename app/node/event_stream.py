@@ -24,6 +24,7 @@ import structlog
 from engine.core.clock import rfc3339
 from engine.core.ids import JobId
 from engine.core.supervisor import supervised_thread
+from engine.core.waiting import wait_for_event
 from engine.model.jobs.job import Job
 from engine.state.event_documents import EventContext
 from engine.state.messages import EVENTS, Committed
@@ -88,10 +89,7 @@ class Follower:
 
     async def wait(self, seconds: float) -> bool:
         """Wait up to `seconds` to be woken, and return whether that happened."""
-        try:
-            async with asyncio.timeout(seconds):
-                await self._woken.wait()
-        except TimeoutError:
+        if not await wait_for_event(self._woken, seconds):
             return False
         self._woken.clear()
         return True

@@ -14,6 +14,7 @@ from msgspec import UNSET
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
+from engine.core.waiting import wait_for_event
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
@@ -193,10 +194,7 @@ class Outbox:
 
     async def drain(self, timeout_s: float) -> None:
         """Wait up to `timeout_s` seconds for all queued results to reach the Raft log."""
-        try:
-            async with asyncio.timeout(timeout_s):
-                await self._idle.wait()
-        except TimeoutError:
+        if not await wait_for_event(self._idle, timeout_s):
             log.warning(
                 "results were not recorded in time; their attempts will be retried", count=self.size
             )

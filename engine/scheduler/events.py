@@ -19,6 +19,7 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.waiting import wait_for_event
 from engine.model.events.event_batch import EventBatch
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work
@@ -254,11 +255,7 @@ class EventRuns:
     async def _wait_until_due(self) -> None:
         now = self._store.now_us()
         next_us = self._due.next_us(now)
-        try:
-            async with asyncio.timeout(None if next_us is None else (next_us - now) / 1e6):
-                await self._wake.wait()
-        except TimeoutError:
-            pass
+        await wait_for_event(self._wake, None if next_us is None else (next_us - now) / 1e6)
 
     async def _start_due_batches(self) -> bool:
         """Start the event batches that are due now, and return whether any started."""

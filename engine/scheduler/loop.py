@@ -10,7 +10,6 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
-from contextlib import suppress
 
 import structlog
 
@@ -18,6 +17,7 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.waiting import wait_for_event
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import StepStatus
 from engine.raft.batches import propose_batch
@@ -143,9 +143,9 @@ class Scheduler:
                 await asyncio.sleep(0)
                 continue
             wait_us = due.wait_us(self._store.now_us())
-            with suppress(TimeoutError):
-                async with asyncio.timeout(wait_us and min(wait_us, self._tick_us) / 1e6):
-                    await self._wake_workflows.wait()
+            await wait_for_event(
+                self._wake_workflows, wait_us and min(wait_us, self._tick_us) / 1e6
+            )
 
     async def _recover(self, epoch: int) -> bool:
         """Have the attempts of earlier epochs retried; return False if this leader is fenced."""
@@ -185,11 +185,7 @@ class Scheduler:
             return True
         most_us = self._tick_us if wait_us is None else min(self._tick_us, wait_us)
         idle_us = agenda.idle_time_us(now, most_us, self._is_sending)
-        try:
-            async with asyncio.timeout(idle_us / 1e6):
-                await self._wake.wait()
-        except TimeoutError:
-            pass
+        await wait_for_event(self._wake, idle_us / 1e6)
         return True
 
     async def _propose_due(self, now: Instant) -> bool:

@@ -21,6 +21,7 @@ from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SECOND_US
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
+from engine.core.waiting import wait_for_event
 from engine.dispatch.guards.guard import target_error_of
 from engine.history.queries.journal import JournalEvent
 from engine.model.events.event import HOPS, Event, hops_of, identity_of, matches_event_type
@@ -157,11 +158,7 @@ class Delivery:
             self._in_flight.clear()
 
     async def _wait(self) -> None:
-        try:
-            async with asyncio.timeout(POLL_INTERVAL_S):
-                await self._wakeup.wait()
-        except TimeoutError:
-            return
+        await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
     async def _read_more(self, name: str) -> bool:
         """Queue the next events of a range, and return whether there may be more."""

@@ -23,6 +23,7 @@ from msgspec import structs
 from engine.core import limits
 from engine.core.clock import SECOND_US, Clock, from_datetime
 from engine.core.containment import contained
+from engine.core.waiting import wait_for_event
 from engine.dispatch.carrier import failure_result
 from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
@@ -229,9 +230,7 @@ class Reconciler:
         changed, since_s = self.work.changed, self._loop.time()
         while not await self._retry(check):
             interval_s = max(CHECK_INTERVAL_S, CHECK_INTERVAL_RATIO * (self._loop.time() - since_s))
-            with suppress(TimeoutError):
-                async with asyncio.timeout(min(interval_s, CHECK_INTERVAL_S_MAX)):
-                    await changed.wait()
+            await wait_for_event(changed, min(interval_s, CHECK_INTERVAL_S_MAX))
             changed.clear()
 
     async def _retry(self, call: Callable[[], Awaitable[T]]) -> T:

@@ -37,6 +37,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.core.supervisor import Work, spawn
 from engine.core.version import VERSION
+from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, Ran, RunOrder
 from engine.dispatch.commands.shim import GRACE_S
 from engine.dispatch.secrets.redactor import log_exception, redact
@@ -258,11 +259,7 @@ class WorkerProgram:
             await asyncio.sleep(BATCH_DELAY_S)
         if self._is_leaving or len(self._running) >= self._settings.slots:
             self._freed.clear()
-            try:
-                async with asyncio.timeout(BUSY_POLL_INTERVAL_S):
-                    await self._freed.wait()
-            except TimeoutError:
-                pass
+            await wait_for_event(self._freed, BUSY_POLL_INTERVAL_S)
 
     async def _send_claim(self, most: int) -> ClaimResponse:
         """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
@@ -367,11 +364,7 @@ class WorkerProgram:
     async def _report_forever(self) -> None:
         failures, output_sent_us = 0, self._clock.monotonic_us()
         while True:
-            try:
-                async with asyncio.timeout(OUTPUT_INTERVAL_S):
-                    await self._ended.wait()
-            except TimeoutError:
-                pass
+            await wait_for_event(self._ended, OUTPUT_INTERVAL_S)
             await asyncio.sleep(BATCH_DELAY_S)
             self._ended.clear()
             try:
