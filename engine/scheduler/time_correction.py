@@ -21,11 +21,11 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId, execution_id
+from engine.core.ranges import merge_spans
 from engine.core.version import BUILT_US
 from engine.history.queries.ran_ahead import FutureFireTimes
 from engine.history.storage.amend import LEAP_US
 from engine.model.jobs.job import Job
-from engine.model.runs.backfill import merge_spans
 from engine.model.runs.execution import Trigger
 from engine.raft.store import Store, accepted
 from engine.state.messages.time import AimJobs, NextFireTime, SetTimeBack, TimeSetBack

@@ -22,6 +22,7 @@ from typing import Final
 
 from engine.core.clock import DAY_US, SECOND_US
 from engine.core.ids import Instant
+from engine.core.ranges import merge_spans
 from engine.timing.cron import BETWEEN_MAX
 from engine.timing.local_days import (
     day_at,
@@ -121,12 +122,12 @@ class Closures:
         day_ranges = sorted(days)
         if any(first > last for first, last in day_ranges):
             raise ValueError("days: a range ends before it begins")
-        as_spans = _merged((first, last + 1) for first, last in day_ranges)
+        as_spans = merge_spans((first, last + 1) for first, last in day_ranges)
         return cls(
             weekend=frozenset(weekend),
             days=tuple((first, end - 1) for first, end in as_spans),
             open_days=tuple(sorted(set(open_days))),
-            spans=tuple(_merged(span for span in spans if span[0] < span[1])),
+            spans=merge_spans(span for span in spans if span[0] < span[1]),
         )
 
     def closes(self, day: int) -> bool:
@@ -472,15 +473,3 @@ class CalendarSchedule:
     def _is_target(self, day: int) -> bool:
         """Return whether fire times can move to a day: it is open and exists in the time zone."""
         return not self.closures.closes(day) and day not in missing_days(self.zone)
-
-
-def _merged(spans: Iterable[Span]) -> list[Span]:
-    """Return the spans in order, merging those that overlap or touch."""
-    merged: list[Span] = []
-    for span in sorted(spans):
-        if merged and span[0] <= merged[-1][1]:
-            start, end = merged.pop()
-            merged.append((start, max(end, span[1])))
-        else:
-            merged.append(span)
-    return merged

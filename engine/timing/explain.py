@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from engine.core.clock import to_datetime
 from engine.core.english import CRON_WEEKDAYS
+from engine.core.ranges import consecutive_groups
 from engine.timing.dialects import canonical, fields_of
 from engine.timing.fields import (
     DAY,
@@ -314,12 +315,7 @@ def _by_field(fields: Sequence[tuple[Unit, str]]) -> str:
 
 def _spans(values: list[int]) -> list[str]:
     """Format numbers, joining consecutive ones into ranges: 2026, 2028 to 2030."""
-    spans: list[list[int]] = []
-    for value in values:
-        if spans and value == spans[-1][-1] + 1:
-            spans[-1].append(value)
-        else:
-            spans.append([value])
+    spans = consecutive_groups(values)
     return [str(span[0]) if len(span) == 1 else f"{span[0]} to {span[-1]}" for span in spans]
 
 

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
+from engine.core.ranges import consecutive_groups
 from engine.timing import spread
 from engine.timing.cron import Cron
 from engine.timing.dialects import canonical, fields_of
@@ -171,12 +172,7 @@ def format_field_values(values: list[int]) -> str:
     steps = {after - before for before, after in pairwise(values)}
     if len(values) > 2 and len(steps) == 1 and steps != {1}:
         return f"{values[0]}-{values[-1]}/{steps.pop()}"
-    spans: list[list[int]] = []
-    for value in values:
-        if spans and value == spans[-1][-1] + 1:
-            spans[-1].append(value)
-        else:
-            spans.append([value])
+    spans = consecutive_groups(values)
     return ",".join(
         f"{span[0]}-{span[-1]}" if len(span) > 2 else ",".join(map(str, span)) for span in spans
     )

@@ -14,6 +14,7 @@ from engine.core.clock import rfc3339
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.core.ranges import merge_spans
 from engine.history.queries.job_patterns import usual_duration_ms
 from engine.history.queries.work import (
     partly_repaired,
@@ -23,7 +24,7 @@ from engine.history.queries.work import (
 from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.pause_document import describe_pause
-from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
+from engine.model.runs.backfill import Backfill, clip_spans
 from engine.model.runs.backfill_document import BackfillRequest, Which
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome

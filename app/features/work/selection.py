@@ -16,10 +16,10 @@ from app.node.services import Services
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
+from engine.core.ranges import merge_spans
 from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
-from engine.model.runs.backfill import merge_spans
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.moments import parse_moment

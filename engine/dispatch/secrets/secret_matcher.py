@@ -12,6 +12,7 @@ from base64 import b64encode, urlsafe_b64encode
 from collections.abc import Iterable, Iterator
 from typing import Final, TypeAlias
 
+from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.text_views import TextView
 from engine.model.credentials.redaction import redacted_body, redacted_url
 
@@ -72,7 +73,7 @@ class SecretMatcher:
         spans: list[Span] = []
         for view, forms, _ in self._views(text):
             spans += _original(view, _occurrences(view.text, forms))
-        return _merged(spans)
+        return list(merge_spans(spans))
 
     def find(self, text: str, *, is_start: bool = True, is_end: bool = True) -> list[Span]:
         """Return the spans of complete secrets, long parts of secrets, and truncated secrets.
@@ -93,7 +94,7 @@ class SecretMatcher:
                     spans.append((0, view.original_end(end)))
                 if is_end and (length := _overlap(content, form, SECRET_MIN)):
                     spans.append((view.original_start(len(content) - length), len(text)))
-        return _merged(spans)
+        return list(merge_spans(spans))
 
     def pending_start(self, text: str, shortest: int = SECRET_MIN) -> int:
         """Return the index where a secret or escape may start that the next chunk completes.
@@ -222,14 +223,6 @@ def _cut_ending(text: str, form: str) -> int:
 
 
 def _original(view: TextView, spans: Iterable[Span]) -> list[Span]:
-    return [(view.original_start(start), view.original_end(end)) for start, end in _merged(spans)]
-
-
-def _merged(spans: Iterable[Span]) -> list[Span]:
-    merged: list[Span] = []
-    for start, end in sorted(spans):
-        if merged and start <= merged[-1][1]:
-            merged[-1] = merged[-1][0], max(end, merged[-1][1])
-        else:
-            merged.append((start, end))
-    return merged
+    return [
+        (view.original_start(start), view.original_end(end)) for start, end in merge_spans(spans)
+    ]

@@ -6,9 +6,9 @@ from collections import defaultdict
 from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.ranges import merge_spans
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
-from engine.model.runs.backfill import merge_spans
 from engine.timing.schedule import Span
 
 WAIT_S: Final = 3.0

@@ -76,21 +76,6 @@ class Backfill:
         return BoundedSchedule(schedule, self.spans)
 
 
-def merge_spans(spans: list[Span]) -> tuple[Span, ...]:
-    """Sort time ranges and merge those that overlap or touch.
-
-    >>> merge_spans([(5, 7), (1, 3), (2, 5)])
-    ((1, 7),)
-    """
-    disjoint: list[Span] = []
-    for start, end in sorted(spans):
-        if disjoint and start <= disjoint[-1][1]:
-            disjoint[-1] = (disjoint[-1][0], max(disjoint[-1][1], end))
-        else:
-            disjoint.append((start, end))
-    return tuple(disjoint)
-
-
 def clip_spans(spans: tuple[Span, ...], start: Instant, end: Instant) -> tuple[Span, ...]:
     """Return the parts of the time ranges that lie within start <= t < end."""
     first = bisect_right([span[1] for span in spans], start)

@@ -6,6 +6,7 @@ from collections.abc import Collection
 
 from app.features.assistant.schedule_grammar.days import ALL_MONTHS, Days
 from app.features.assistant.schedule_grammar.times_of_day import TimesOfDay
+from engine.core.ranges import consecutive_groups
 
 
 def cron_expressions(days: Days, times: TimesOfDay) -> list[str]:
@@ -57,12 +58,7 @@ def _stepped_range(values: Collection[int]) -> str:
 
 def _listed_field(values: Collection[int]) -> str:
     """Write a list of numbers, with three or more consecutive ones as a range."""
-    runs = list[list[int]]()
-    for value in sorted(values):
-        if runs and runs[-1][-1] == value - 1:
-            runs[-1].append(value)
-        else:
-            runs.append([value])
+    runs = consecutive_groups(sorted(values))
     return ",".join(
         f"{run[0]}-{run[-1]}" if len(run) > 2 else ",".join(map(str, run)) for run in runs
     )

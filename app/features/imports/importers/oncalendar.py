@@ -21,6 +21,7 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339, to_datetime
 from engine.core.english import SHORT_WEEKDAYS, WEEKDAYS
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
+from engine.core.ranges import consecutive_groups
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
 
@@ -314,10 +315,5 @@ def _cron_field(values: Values, low: int, high: int) -> str:
         if numbers[-1] + step > high:
             return f"{numbers[0]}-{high}/{step}"
         return f"{numbers[0]}-{numbers[-1]}/{step}"
-    runs: list[list[int]] = []
-    for number in numbers:
-        if runs and runs[-1][-1] + 1 == number:
-            runs[-1].append(number)
-        else:
-            runs.append([number])
+    runs = consecutive_groups(numbers)
     return ",".join(f"{run[0]}-{run[-1]}" if len(run) > 1 else str(run[0]) for run in runs)
