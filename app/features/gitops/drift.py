@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from functools import reduce
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
@@ -17,6 +15,7 @@ from engine.history.storage.sqlfiles import sql
 from engine.model.document_keys import JOB
 from engine.model.jobs.job import Document
 from engine.model.repository_sync import SyncedResource
+from engine.model.validation.texts import value_at_path
 from engine.state.view import View
 
 HISTORY_WAIT_S: Final = 5.0
@@ -72,7 +71,9 @@ class Drift:
             return []
         now, then = past[0]["config"], past[-1]["config"]
         return [
-            DriftedField(name, _at(then, name), _at(now, name), _set_by(past, name))
+            DriftedField(
+                name, value_at_path(then, name), value_at_path(now, name), _set_by(past, name)
+            )
             for name in differing_fields(then, now)
         ]
 
@@ -88,13 +89,6 @@ class Drift:
 def _set_by(past: list[Document], name: str) -> str:
     """Return the user who gave a field its current value."""
     for after, before in pairwise(past):
-        if _at(after["config"], name) != _at(before["config"], name):
+        if value_at_path(after["config"], name) != value_at_path(before["config"], name):
             return str(after["created_by"])
     return ""
-
-
-def _at(document: Document, name: str) -> Any:
-    def step(value: Any, part: str) -> Any:
-        return value.get(part) if isinstance(value, Mapping) else None
-
-    return reduce(step, name.split("."), document)

@@ -24,6 +24,7 @@ from engine.core.ids import new_request_id
 from engine.guard.policy.rules import Violation
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
+from engine.model.validation.texts import value_at_path
 from engine.timing.effect import effect_of
 
 FIRES: Final = 10
@@ -105,17 +106,11 @@ def _differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Do
     return [
         {
             "field": name,
-            "before": _value_at_path(before, name),
-            "after": _value_at_path(after, name),
+            "before": value_at_path(before, name),
+            "after": value_at_path(after, name),
         }
         for name in differing_fields(before, after)
     ]
-
-
-def _value_at_path(document: Any, path: str) -> Any:
-    for name in path.split("."):
-        document = document.get(name) if isinstance(document, Mapping) else None
-    return document
 
 
 def _name(document: Document) -> str:

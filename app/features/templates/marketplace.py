@@ -28,6 +28,7 @@ from engine.model.templates.template import (
 )
 from engine.model.templates.template_document import parse_template
 from engine.model.templates.template_rendering import as_text, render_template
+from engine.model.validation.texts import convert_texts
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "templates"
 TAG: Final = "chronos-template"
@@ -242,16 +243,14 @@ def redact_template_secrets(tree: Any, secrets: Sequence[str]) -> Any:
     A very short secret is only redacted where it is the whole string, because redacting every "x"
     in a text would reveal the secret.
     """
-    if isinstance(tree, str):
+
+    def redact(text: str) -> str:
         for secret in secrets:
             if len(secret) >= REDACT_LENGTH_MIN:
-                tree = tree.replace(secret, HIDDEN)
-        return HIDDEN if tree in secrets else tree
-    if isinstance(tree, Mapping):
-        return {key: redact_template_secrets(value, secrets) for key, value in tree.items()}
-    if isinstance(tree, list):
-        return [redact_template_secrets(value, secrets) for value in tree]
-    return tree
+                text = text.replace(secret, HIDDEN)
+        return HIDDEN if text in secrets else text
+
+    return convert_texts(tree, redact)
 
 
 def parse_template_job(

@@ -19,6 +19,7 @@ from msgspec import structs
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.execution import AttemptResult, WholeResponse
 from engine.model.runs.report import AttemptReport
+from engine.model.validation.texts import convert_texts
 
 if TYPE_CHECKING:
     from engine.dispatch.dispatcher import Request
@@ -110,13 +111,7 @@ def _redact_whole(whole: WholeResponse, secrets: tuple[str, ...]) -> WholeRespon
 
 
 def _redact_json(value: Any, secrets: tuple[str, ...]) -> Any:
-    if isinstance(value, str):
-        return redact(value, secrets)
-    if isinstance(value, list):
-        return [_redact_json(item, secrets) for item in value]
-    if isinstance(value, dict):
-        return {name: _redact_json(item, secrets) for name, item in value.items()}
-    return value
+    return convert_texts(value, lambda text: redact(text, secrets))
 
 
 @lru_cache(maxsize=1024)

@@ -17,6 +17,7 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode
 from engine.model.jobs.job import COMMAND, Document
 from engine.model.targets import PROTOCOLS
 from engine.model.templates.template import Template, VariableType
+from engine.model.validation.texts import convert_texts
 from engine.model.workflows.workflow_document import SCRIPT, as_job
 
 PLACEHOLDER: Final = re.compile(r"\{\{\s*([A-Za-z_][A-Za-z0-9_]*)\s*\}\}")
@@ -131,16 +132,13 @@ def _render_webhook(
 
 
 def _substitute(tree: Any, values: Mapping[str, Any]) -> Any:
-    if isinstance(tree, str):
-        full_match = PLACEHOLDER.fullmatch(tree.strip())
+    def fill(text: str) -> Any:
+        full_match = PLACEHOLDER.fullmatch(text.strip())
         if full_match:
             return values[full_match[1]]
-        return PLACEHOLDER.sub(lambda match: as_text(values.get(match[1], match[0])), tree)
-    if isinstance(tree, Mapping):
-        return {key: _substitute(value, values) for key, value in tree.items()}
-    if isinstance(tree, list):
-        return [_substitute(value, values) for value in tree]
-    return tree
+        return PLACEHOLDER.sub(lambda match: as_text(values.get(match[1], match[0])), text)
+
+    return convert_texts(tree, fill)
 
 
 def as_text(value: Any) -> Any:

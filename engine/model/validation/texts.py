@@ -49,3 +49,19 @@ def webhook_texts(webhook: Webhook) -> Iterator[tuple[str, str]]:
 def request_texts(spec: JobSpec) -> Iterator[tuple[str, str]]:
     """Yield the path and text of each string in a job's request that can refer to secrets."""
     return webhook_texts(spec.webhook) if spec.target is None else texts_in(spec.target.options)
+
+
+def convert_texts(value: Any, convert: Callable[[str], Any]) -> Any:
+    """Copy a JSON value, applying `convert` to each string except the keys."""
+    if isinstance(value, Mapping):
+        return {key: convert_texts(child, convert) for key, child in value.items()}
+    if isinstance(value, list):
+        return [convert_texts(child, convert) for child in value]
+    return convert(value) if isinstance(value, str) else value
+
+
+def value_at_path(value: Any, path: str) -> Any:
+    """Return the part of a JSON value at a dotted path, or None if there is none."""
+    for name in path.split("."):
+        value = value.get(name) if isinstance(value, Mapping) else None
+    return value

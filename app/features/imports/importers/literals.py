@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 from engine.model.credentials.references import escape
+from engine.model.validation.texts import convert_texts
 
 
 def literal(value: Any) -> Any:
@@ -14,13 +14,4 @@ def literal(value: Any) -> Any:
     >>> literal({"args": ["${env:HOME}", "${HOME}", 1]})
     {'args': ['${!env:HOME}', '${HOME}', 1]}
     """
-    return map_texts(value, escape)
-
-
-def map_texts(value: Any, convert: Callable[[str], str]) -> Any:
-    """Return a copy of a plain value, with `convert` applied to each string except the keys."""
-    if isinstance(value, dict):
-        return {key: map_texts(item, convert) for key, item in value.items()}
-    if isinstance(value, list):
-        return [map_texts(item, convert) for item in value]
-    return convert(value) if isinstance(value, str) else value
+    return convert_texts(value, escape)

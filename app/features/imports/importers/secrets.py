@@ -8,6 +8,7 @@ from itertools import chain, count
 from typing import Any, Final
 
 from engine.model.targets.shell_command import holds_secret
+from engine.model.validation.texts import convert_texts, texts_in
 
 _REFERENCE: Final = re.compile(r"\$\{secret:([^}]+)\}")
 _NOT_IN_NAMES: Final = re.compile(r"[^a-z0-9.-]+")
@@ -74,19 +75,14 @@ def rename_secrets(value: Any, names: Mapping[str, str]) -> Any:
     >>> rename_secrets({"a": ["${secret:pg}"]}, {"pg": "pg-2"})
     {'a': ['${secret:pg-2}']}
     """
-    if isinstance(value, str):
-        return _REFERENCE.sub(lambda match: reference(names.get(match[1], match[1])), value)
-    if isinstance(value, dict):
-        return {key: rename_secrets(item, names) for key, item in value.items()}
-    if isinstance(value, list):
-        return [rename_secrets(item, names) for item in value]
-    return value
+
+    def rename(text: str) -> str:
+        return _REFERENCE.sub(lambda match: reference(names.get(match[1], match[1])), text)
+
+    return convert_texts(value, rename)
 
 
 def secret_names_in(value: Any) -> Iterator[str]:
     """Yield the names of the secrets that a document refers to."""
-    if isinstance(value, str):
-        yield from _REFERENCE.findall(value)
-    elif isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from secret_names_in(item)
+    for _, text in texts_in(value):
+        yield from _REFERENCE.findall(text)

@@ -16,13 +16,13 @@ from app.features.imports.exporters.exporter import (
 )
 from app.features.imports.exporters.portable_yaml import write_portable_yaml
 from app.features.imports.exporters.times import cron_schedule_for
-from app.features.imports.importers.literals import map_texts
 from engine.core.clock import SystemClock
 from engine.model.credentials.references import unescape
 from engine.model.jobs.job import Concurrency, Document, Job, MissedRunPolicy
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
 from engine.model.targets.kubernetes import containers_of, template_in
+from engine.model.validation.texts import convert_texts
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 
@@ -65,7 +65,7 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
                 "concurrencyPolicy": _POLICIES[job.spec.concurrency],
                 "suspend": not job.enabled,
                 **_deadline(job),
-                "jobTemplate": {"spec": map_texts(spec, unescape)},
+                "jobTemplate": {"spec": convert_texts(spec, unescape)},
             },
         }
         parts.append(head + write_portable_yaml(cronjob))
