@@ -10,6 +10,7 @@ from typing import Final
 from analytics.findings import ANALYST
 from analytics.models.detector import Signal
 from analytics.models.formatting import format_with_unit
+from engine.core.english import abridged_list
 from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
@@ -130,8 +131,7 @@ def _merged_finding(
         if finding.detector == NAME and finding.first_us <= end_us and begin_us <= finding.last_us
     ]
     jobs = sorted({names.get(gap.job_id, gap.job_id) for gap in group})
-    named = ", ".join(jobs[:NAMED_MAX])
-    named += f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
+    named = abridged_list(jobs, NAMED_MAX)
     lasted = format_with_unit((end_us - begin_us) / 1e6, "s")
     over = all(gap.state is FindingState.RESOLVED for gap in group)
     return Finding(

@@ -11,6 +11,7 @@ from typing import Final
 from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning
 from engine.core.clock import MINUTE_US, rfc3339
+from engine.core.english import abridged_list
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.federation.turns import ASSIGNED_TO
@@ -144,8 +145,7 @@ class FireTimes:
                 names[effect].append(f"{job.namespace}/{job.name} ({rfc3339(fire_us) or 'never'})")
         for effect, jobs in names.items():
             if jobs:
-                rest = f" and {len(jobs) - _NAMED_MAX} more" if len(jobs) > _NAMED_MAX else ""
-                message = f"{effect}: {', '.join(jobs[:_NAMED_MAX])}{rest}"
+                message = f"{effect}: {abridged_list(jobs, _NAMED_MAX)}"
                 add_warning("job", (effect, jobs[0]), "calendar", message)
 
     def due(self, job: Job, cause: str) -> Skip | None:

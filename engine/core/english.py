@@ -1,8 +1,9 @@
-"""English plurals and weekday names. Unlike those of `calendar`, they ignore the locale."""
+"""English plurals, lists and calendar names. Unlike `calendar`, they ignore the locale."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
@@ -10,6 +11,10 @@ WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "satu
 SHORT_WEEKDAYS: Final = tuple(day[:3] for day in WEEKDAYS)
 CRON_WEEKDAYS: Final = (WEEKDAYS[-1], *WEEKDAYS[:-1])
 """Indexed like the weekday field of a cron expression, in which Sunday is 0."""
+MONTHS: Final = (
+    *("january", "february", "march", "april", "may", "june", "july", "august"),
+    *("september", "october", "november", "december"),
+)
 
 
 def counted(count: int, singular: str, plural: str = "") -> str:
@@ -21,3 +26,13 @@ def counted(count: int, singular: str, plural: str = "") -> str:
     if count == 1:
         return f"1 {singular}"
     return f"{count:,} {plural or re.sub('(?<=[^aeiou])y$', 'ie', singular) + 's'}"
+
+
+def abridged_list(names: Sequence[str], shown_max: int) -> str:
+    """List the first names, and count the others.
+
+    >>> abridged_list(["a", "b", "c"], 2)
+    'a, b and 1 more'
+    """
+    more = f" and {len(names) - shown_max} more" if len(names) > shown_max else ""
+    return ", ".join(names[:shown_max]) + more

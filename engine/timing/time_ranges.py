@@ -12,7 +12,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime, time, timedelta
 from typing import Final, NamedTuple
 
-from engine.core.english import WEEKDAYS
+from engine.core.english import MONTHS, WEEKDAYS
 from engine.timing.numbers import AMOUNT, NUMBER, parse_number
 
 
@@ -29,10 +29,6 @@ class Span(NamedTuple):
         return bool(self.until and other.since and self.until <= other.since)
 
 
-_MONTHS: Final = (
-    *("january", "february", "march", "april", "may", "june", "july", "august"),
-    *("september", "october", "november", "december"),
-)
 PARTS_OF_DAY: Final = {
     "morning": (0, 12),
     "afternoon": (12, 18),
@@ -43,7 +39,7 @@ PARTS_OF_DAY: Final = {
 WEEKDAY: Final = f"(?:{'|'.join(WEEKDAYS)})"
 TIME: Final = r"(?:\d\d?(?::\d\d)? ?[ap]\.?m\b\.?|\d\d?:\d\d|noon|midday|midnight)"
 TO: Final = r"(?: (?:to|until|till|through|thru) | ?[-\u2013] ?)"
-MONTH: Final = f"(?:{'|'.join(_MONTHS)}|sept|{'|'.join(name[:3] for name in _MONTHS)})"
+MONTH: Final = f"(?:{'|'.join(MONTHS)}|sept|{'|'.join(name[:3] for name in MONTHS)})"
 _YEAR: Final = r"(?:19|20)\d\d"
 _DAY: Final = r"\d\d?(?:st|nd|rd|th)?"
 DAY_OF_MONTH: Final = r"the \d\d?(?:st|nd|rd|th)"
@@ -115,7 +111,7 @@ def _latest_date(now: datetime, month: int, day: int, year: str | None) -> datet
 
 
 def _month_number(name: str) -> int:
-    return [month[:3] for month in _MONTHS].index(name[:3]) + 1
+    return [month[:3] for month in MONTHS].index(name[:3]) + 1
 
 
 def _latest_weekday(now: datetime, name: str) -> datetime:
@@ -278,7 +274,7 @@ def spelled_dates(text: str) -> tuple[str, ...]:
     else:
         return ()
     return tuple(
-        f"{day} {_MONTHS[month - 1].title()} {year}".strip()
+        f"{day} {MONTHS[month - 1].title()} {year}".strip()
         for month, day in dict.fromkeys(readings)
         if 1 <= month <= 12 and 1 <= day <= monthrange(int(year or 2000), month)[1]
     )
@@ -333,7 +329,7 @@ def parse_range(first: str, last: str, now: datetime) -> Span:
         first += year[0]
     since, _ = parse_moment(first, now)
     if re.fullmatch(DAY_OF_MONTH, last) and re.search(MONTH, first):
-        last += f" of {_MONTHS[since.month - 1]} {since.year}"
+        last += f" of {MONTHS[since.month - 1]} {since.year}"
     _, until = parse_moment(last, now)
     if until is not None and until <= since:  # the end is still to come, as in "Monday to Friday"
         if re.fullmatch(WEEKDAY, last):

@@ -16,7 +16,7 @@ from app.cli.session import connected, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
-from engine.core.english import counted
+from engine.core.english import abridged_list, counted
 from engine.core.files import open_atomically
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.record import count_records
@@ -120,8 +120,7 @@ def _change_summary(record: types.AuditRecord) -> str:
         else change["field"]
         for change in record["changes"]
     ]
-    suffix = f" and {len(changes) - SHOWN_MAX} more" if len(changes) > SHOWN_MAX else ""
-    return ", ".join(changes[:SHOWN_MAX]) + suffix
+    return abridged_list(changes, SHOWN_MAX)
 
 
 @app.command()

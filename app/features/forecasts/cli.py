@@ -13,6 +13,7 @@ from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected
 from app.cli.times import TIME
+from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -202,8 +203,7 @@ def batch(
 
 
 def _names(jobs: Sequence[types.ForecastJob]) -> str:
-    suffix = f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
-    return ", ".join(job["job_name"] for job in jobs[:NAMED_MAX]) + suffix
+    return abridged_list([job["job_name"] for job in jobs], NAMED_MAX)
 
 
 def _end_row(job: types.BatchJobEnd) -> list[str]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from app.features.gitops.preview import CREATED, REMOVED, UPDATED, Change, Preview
-from engine.core.english import counted
+from engine.core.english import abridged_list, counted
 
 LENGTH_MAX: Final = 60_000
 """Maximum length of a pull request comment. GitHub accepts 65,536 characters."""
@@ -81,8 +81,7 @@ def _line(change: Change) -> str:
 
 def _change_details(change: Change) -> Iterator[str]:
     if fields := change.fields:
-        suffix = f" and {len(fields) - FIELDS_SHOWN} more" if len(fields) > FIELDS_SHOWN else ""
-        yield ", ".join(map(code_span, fields[:FIELDS_SHOWN])) + suffix
+        yield abridged_list([code_span(name) for name in fields], FIELDS_SHOWN)
     if runs := describe_run_count_change(change):
         yield runs
     if change.cost:

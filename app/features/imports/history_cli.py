@@ -25,7 +25,7 @@ from app.client.history_import import (
 )
 from app.client.past_runs import Reading, own_words, zone_note, zone_of
 from app.client.sheets import Sheet, form_named, form_of
-from engine.core.english import counted
+from engine.core.english import abridged_list, counted
 from engine.core.errors import InvalidDocument, Problem
 
 PROGRESS_LINES: Final = 20_000
@@ -191,8 +191,7 @@ def _print_plan(plan: Plan, reading: Reading) -> None:
     for target, column in plan.columns.items():
         print_notice(f"  {column} -> {target}")
     if plan.unused:
-        suffix = f" and {len(plan.unused) - SHOWN} more" if len(plan.unused) > SHOWN else ""
-        print_notice(f"  not read: {', '.join(plan.unused[:SHOWN])}{suffix}")
+        print_notice(f"  not read: {abridged_list(plan.unused, SHOWN)}")
     for note in plan.notes:
         print_notice(f"  {note}")
     if reading.dates:

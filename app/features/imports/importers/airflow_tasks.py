@@ -9,6 +9,7 @@ from typing import Final
 from app.features.imports.importers.airflow_runner import airflow_step
 from app.features.imports.importers.importer import ImportOptions
 from app.features.imports.importers.source_fields import SourceFields
+from engine.core.english import abridged_list
 from engine.model.jobs.job import Document
 
 NO_TIMEOUT: Final = "366d"
@@ -214,5 +215,4 @@ class Task:
 
 def task_names(tasks: Sequence[Task]) -> str:
     """Return the first few IDs of these tasks, for a message."""
-    more = f" and {len(tasks) - _NAMED_MAX} more" if len(tasks) > _NAMED_MAX else ""
-    return ", ".join(task.id for task in tasks[:_NAMED_MAX]) + more
+    return abridged_list([task.id for task in tasks], _NAMED_MAX)

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
-from engine.core.english import CRON_WEEKDAYS
+from engine.core.english import CRON_WEEKDAYS, MONTHS
 
 _DAY_MINUTES: Final = 24 * 60
 _TIME: Final = r"(?:[01]?\d|2[0-3]):[0-5]\d"
@@ -18,10 +18,6 @@ _INTERVAL: Final = re.compile(
 _CALENDAR: Final = re.compile(
     r"(?:(?P<dates>[\d,]+)|(?P<ordinals>[\w,]+) (?P<weekdays>[a-z,]+))"
     rf"(?: of (?P<months>[a-z,]+))? (?P<time>{_TIME})"
-)
-_MONTHS: Final = (
-    *("january", "february", "march", "april", "may", "june", "july"),
-    *("august", "september", "october", "november", "december"),
 )
 _ORDINALS: Final = ("first", "second", "third", "fourth", "fifth")
 _SHORT_ORDINALS: Final = ("1st", "2nd", "3rd", "4th", "5th")
@@ -68,7 +64,7 @@ def _calendar(match: re.Match[str]) -> str:
     hour, minute = divmod(_minute_of_day(match["time"]), 60)
     months = "*"
     if match["months"] not in (None, "month"):
-        months = ",".join(map(str, _numbers(match["months"], 1, _MONTHS)))
+        months = ",".join(map(str, _numbers(match["months"], 1, MONTHS)))
     if match["dates"]:
         return f"{minute} {hour} {match['dates']} {months} *"
     if (match["ordinals"], match["weekdays"]) == ("every", "day"):

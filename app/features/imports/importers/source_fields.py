@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from engine.core.english import abridged_list
+
 FIELDS_NAMED: Final = 10
 """The number of unused fields that a report names. It counts the others."""
 
@@ -85,8 +87,7 @@ def describe_unused(sources: tuple[SourceFields, ...] | None) -> str:
     paths = [*dict.fromkeys(path for source in sources for path in source.unused())]
     if not paths:
         return ""
-    more = f" and {len(paths) - FIELDS_NAMED} more" if len(paths) > FIELDS_NAMED else ""
-    return f"these settings are not imported: {', '.join(paths[:FIELDS_NAMED])}{more}"
+    return f"these settings are not imported: {abridged_list(paths, FIELDS_NAMED)}"
 
 
 def _tracked(value: Any, path: str) -> Any:

@@ -22,6 +22,7 @@ from app.features.imports.importers.importer import (
 from app.features.imports.importers.schedule_comparison import fires_of
 from app.features.imports.importers.source_fields import SourceFields
 from engine.core.clock import MINUTE_US
+from engine.core.english import abridged_list
 from engine.core.errors import InvalidDocument
 from engine.timing.parse import parse_schedule
 
@@ -104,10 +105,9 @@ def _event_differences(workflow: dict[str, Any]) -> Iterator[str]:
     texts = [pair for key in ("env", "jobs") for pair in _texts_in(workflow.get(key), key)]
     places = [path for path, text in texts if _EVENT.search(_OTHER_EVENT_TEST.sub("", text))]
     if places:
-        more = f" and {len(places) - _PLACES_NAMED} more" if len(places) > _PLACES_NAMED else ""
         yield (
             "sends a workflow_dispatch event instead of a schedule event, which these settings "
-            f"depend on: {', '.join(places[:_PLACES_NAMED])}{more}"
+            f"depend on: {abridged_list(places, _PLACES_NAMED)}"
         )
     uses = {match.groups() for _, text in texts for match in _INPUT.finditer(text)}
     inputs = (workflow["on"].get("workflow_dispatch") or {}).get("inputs") or {}
