@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.demo import facts
 from analytics.demo.facts import DemoJob
+from analytics.stats.arrays import Bools, Floats, Ints
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.ids import Instant
 from engine.model.runs.execution import Status
@@ -23,10 +23,6 @@ _MINUTES_A_DAY: Final = 1440
 _EPOCH_WEEKDAY: Final = 3  # 1970-01-01 was a Thursday; 0 is Monday
 _SATURDAY: Final = 5
 _GENERIC_ERROR: Final = "HTTP 500: Internal Server Error"
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
-Bools = NDArray[np.bool_]
 
 
 def synthetic_history(end_us: Instant, days: int = facts.DAYS) -> list[FinishedRun]:

@@ -16,14 +16,13 @@ from numpy.typing import NDArray
 from analytics.models.calendar_pattern import find_calendar_pattern, is_month_end
 from analytics.models.formatting import format_duration_change, format_local_day
 from analytics.models.runs import Runs
+from analytics.stats.arrays import Floats
 from analytics.stats.change_points import VALUES_MIN, change_points, running_median
 from analytics.stats.hours import hours_of_week
 from analytics.stats.level import trimmed_mean
 from analytics.stats.seasonality import WeeklySeasonality
 from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant
-
-Floats = NDArray[np.float64]
 
 HOURS_MAX: Final = 1_500
 """Number of recent hours with a successful run that are searched for level shifts."""

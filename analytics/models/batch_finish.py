@@ -28,10 +28,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.models.batch_fires import FIRES_MAX
-from analytics.models.batch_skips import Bools, SettledFire, SimulatedFire, SkipRule, SkipShares
+from analytics.models.batch_skips import SettledFire, SimulatedFire, SkipRule, SkipShares
 from analytics.models.duration_model import RECENT_SHIFT_US, fit_duration_model
 from analytics.models.predictions import risk_after_failures
 from analytics.models.runs import Runs
+from analytics.stats.arrays import Bools
 from analytics.stats.hours import hours_of_week
 from analytics.stats.sampling import draw_next
 from engine.core.ids import Instant, JobId

@@ -9,10 +9,9 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.stats.arrays import Bools
 from engine.core.ids import Instant
 from engine.model.jobs.dependencies import Condition, Dependencies
-
-Bools = NDArray[np.bool_]
 
 
 class SimulatedFire(NamedTuple):

@@ -9,14 +9,12 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.stats.arrays import Floats, Ints
 from analytics.stats.change_points import running_median
 from analytics.stats.group_effects import Effect, Evidence, LevelShift, find_group_effects
 from analytics.stats.hours import hours_of_week
 from analytics.stats.seasonality import group_medians
 from engine.core.clock import DAY_US
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
 
 WEEK_HOURS: Final = 168
 DAILY: Final = Evidence(days_min=4, days_max=28)

@@ -11,15 +11,12 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.models.baseline import Baseline, find_baseline, hourly_means
 from analytics.models.calendar_pattern import CalendarPattern, find_calendar_pattern
 from analytics.models.runs import Runs
+from analytics.stats.arrays import Floats, Ints
 from engine.core.clock import DAY_US, HOUR_US
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
 
 RECENT_SHIFT_US: Final = 28 * DAY_US
 """Forecasts mention a level shift for this long."""

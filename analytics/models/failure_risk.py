@@ -14,12 +14,9 @@ from itertools import pairwise
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.models.risk_features import COLUMNS, describe_feature
-
-Floats = NDArray[np.float64]
-Bools = NDArray[np.bool_]
+from analytics.stats.arrays import Bools, Floats
 
 ALGORITHM: Final = "logistic_1"
 """Model version, which also identifies the feature set. Weights of other versions are ignored."""

@@ -14,12 +14,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.models.runs import Runs
+from analytics.stats.arrays import Floats
 from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import rolling_median
 from engine.core.english import WEEKDAYS
 from engine.core.ids import Instant
-
-Floats = NDArray[np.float64]
 
 USUAL_RUNS: Final = 200
 USUAL_LEAST: Final = 20

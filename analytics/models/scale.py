@@ -7,11 +7,9 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.models.runs import Runs
-
-Floats = NDArray[np.float64]
+from analytics.stats.arrays import Floats
 
 FIRST_VALUES: Final = 15
 """The values that show a metric's magnitude. Later ones must not change the verdict on these."""

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
+from analytics.stats.arrays import Floats
 from analytics.stats.level import (
     BEFORE_MAX,
     LEVEL_STANDARD_ERRORS,
@@ -22,8 +23,6 @@ from analytics.stats.level import (
     trimmed_mean,
 )
 from engine.core.clock import DAY_US, HOUR_US
-
-Floats = NDArray[np.float64]
 
 SHIFT_MIN: Final = float(np.log(1.1))
 """The smallest difference between two levels."""

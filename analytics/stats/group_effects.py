@@ -7,13 +7,10 @@ from statistics import median
 from typing import Final, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
+from analytics.stats.arrays import Floats, Ints
 from analytics.stats.change_points import SHIFT_MIN
 from analytics.stats.seasonality import group_medians
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
 
 STANDARD_ERRORS: Final = 4.0
 RECURRING_SHARE: Final = 0.75

@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
-Floats = NDArray[np.float64]
+from analytics.stats.arrays import Floats
 
 BEFORE_MAX: Final = 400
 LEVEL_STANDARD_ERRORS: Final = 4.0

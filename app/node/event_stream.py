@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import orjson
 import structlog
@@ -25,7 +25,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import JobId
 from engine.core.supervisor import supervised_thread
 from engine.core.waiting import wait_for_event
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Document, Job
 from engine.state.event_documents import EventContext
 from engine.state.messages import EVENTS, Committed
 from engine.state.messages.executions import AttemptEnded
@@ -39,7 +39,6 @@ _END: Final = 10**9
 KINDS: Final = tuple(sorted({kind for event in EVENTS.values() for kind in event.KINDS}))
 """All kinds of live event, for runs, jobs and the cluster."""
 
-Document = dict[str, Any]
 FindJob = Callable[[JobId], Job | None]
 
 

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from engine.core.clock import Clock
-from engine.core.ids import ExecutionId
 from engine.dispatch.carrier import (
     Carrier,
     Client,
@@ -25,10 +24,9 @@ from engine.dispatch.replies import (
     AttemptProgress,
     Reply,
 )
+from engine.dispatch.result_buffer import AttemptKey
 from engine.dispatch.secrets.redactor import log_protocol_failure, secrets_of
 from engine.model.runs.execution import AttemptResult
-
-_AttemptKey = tuple[ExecutionId, int]
 
 Confirm = Callable[[Reply | Exception], None]
 """Callback that receives the reply to a message, or the error that `Client.send` would raise."""
@@ -54,7 +52,7 @@ class _Publication:
     """An attempt that a `Publisher` sent without a task. The deadline is in the loop's time."""
 
     publisher: Publisher[Any]
-    key: _AttemptKey
+    key: AttemptKey
     request: Request
     attempt: AttemptProgress
     entry: PoolEntry[Any]
@@ -82,7 +80,7 @@ class Publisher(Carrier[Wanted]):
     """
 
     def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
-        self._unconfirmed: dict[_AttemptKey, _Publication] = {}
+        self._unconfirmed: dict[AttemptKey, _Publication] = {}
         self._timer: asyncio.TimerHandle | None = None
         """Fires no later than the earliest deadline of an unconfirmed attempt."""
         super().__init__(reactor, limits, clock, may_send)
@@ -136,13 +134,13 @@ class Publisher(Carrier[Wanted]):
             return None
         return entry if entry.connect_task.result().can_publish(request.options) else None
 
-    def _abandon(self, key: _AttemptKey) -> None:
+    def _abandon(self, key: AttemptKey) -> None:
         """Stop waiting for a confirmation, and retire the client, which still has the message."""
         if publication := self._unconfirmed.pop(key, None):
             self._retire(publication.entry)
             self._release_entry(publication.entry)
 
-    def _end(self, key: _AttemptKey, ended: AttemptResult | Ended) -> None:
+    def _end(self, key: AttemptKey, ended: AttemptResult | Ended) -> None:
         self._release_entry(self._unconfirmed.pop(key).entry)
         self._ended.append(ended)
         if len(self._ended) == 1:

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from analytics.charts.clock import format_in_zone, moment
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, SUCCESS_OPACITY
 from analytics.charts.units import milliseconds
-from pages.overview.time_axis import TimeAxis
+from pages.overview.time_axis import Json, TimeAxis
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -44,8 +44,6 @@ _STATUSES_BY_SEVERITY: Final = (
     "running",
     "success",
 )
-
-Json = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

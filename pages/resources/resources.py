@@ -19,6 +19,7 @@ from app.console.widgets.resource_form import in_chosen_namespace, ref_of
 from engine.model.kinds import KINDS
 from pages.resources.resource_editor import (
     IDENTITY_FIELDS,
+    Json,
     describe_kind,
     id_of,
     noun_of,
@@ -37,7 +38,6 @@ PAGE = Page(
     "Settings",
     keywords="yaml versions history undo channels rules rotas teams roles users keys",
 )
-Json = dict[str, Any]
 SUMMARY_MAX: Final = 200
 
 

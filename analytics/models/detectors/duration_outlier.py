@@ -18,12 +18,10 @@ from analytics.models.frequency import SHORT_HISTORY_RUNS, is_infrequent, usual_
 from analytics.models.metric_habits import is_counter, zero_habits
 from analytics.models.runs import Runs
 from analytics.models.scale import Scale, is_reported, scale_of
+from analytics.stats.arrays import Floats, Ints
 from analytics.stats.hours import local_times
 from analytics.stats.windows import rolling_deviation, rolling_median
 from engine.core.clock import DAY_US, HOUR_US
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
 
 LEVEL_RUNS: Final = 15
 FREQUENT_LEVEL_RUNS: Final = 61

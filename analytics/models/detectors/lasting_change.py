@@ -17,6 +17,7 @@ from analytics.models.formatting import format_change, format_local_day
 from analytics.models.metric_habits import is_counter, zero_habits
 from analytics.models.runs import Runs
 from analytics.models.scale import Scale, is_reported, scale_of
+from analytics.stats.arrays import Floats
 from analytics.stats.change_points import (
     AFTER_MIN,
     BEFORE_MIN,
@@ -30,8 +31,6 @@ from analytics.stats.onset import onset
 from analytics.stats.seasonality import seasonal_effects
 from analytics.stats.windows import MAD_TO_DEVIATION, rolling_median
 from engine.core.clock import DAY_US
-
-Floats = NDArray[np.float64]
 
 RECOVERED: Final = 0.5
 """An anomaly ends once the level is within this fraction of the expected range from normal."""

@@ -13,12 +13,10 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.models.forecast.intervals import interval_offsets
 from analytics.models.forecast.methods import baseline_methods, models
-
-Floats = NDArray[np.float64]
+from analytics.stats.arrays import Floats
 
 ORIGINS: Final = 16
 PAST_SHARE_MIN: Final = 0.5

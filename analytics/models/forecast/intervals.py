@@ -7,9 +7,8 @@ from itertools import pairwise
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
-Floats = NDArray[np.float64]
+from analytics.stats.arrays import Floats
 
 INTERVAL_COVERAGE: Final = 0.9
 """Fraction of actual values that a prediction interval should contain."""

@@ -13,10 +13,11 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.stats.arrays import Floats
+
 # statsmodels takes seconds to import, and a node that only displays forecasts never fits a model.
 # It is therefore imported inside the functions that need it.
 
-Floats = NDArray[np.float64]
 
 TREND_POINTS_MAX: Final = 400
 """Longest series for which a damped trend is fitted. Longer ones would take seconds."""

@@ -25,9 +25,15 @@ from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.features.mcp import tools
-from app.features.mcp.answers import NOTICE, describe_tool_error, escape_hidden, truncate_result
+from app.features.mcp.answers import (
+    NOTICE,
+    Json,
+    describe_tool_error,
+    escape_hidden,
+    truncate_result,
+)
 from app.features.mcp.codes import ConfirmationCodes
-from app.features.mcp.tool import CONFIRM, TOOLS, Change, Json, Outcome, Tool
+from app.features.mcp.tool import CONFIRM, TOOLS, Change, Outcome, Tool
 from engine.core.errors import InvalidDocument
 from engine.core.registry import import_all
 from engine.core.version import VERSION

@@ -14,9 +14,8 @@ from typing import Annotated, Any, Final, Literal, get_type_hints
 from pydantic import BaseModel, ConfigDict, Field, create_model
 
 from app.client.api import ApiClient
+from app.features.mcp.answers import Json
 from engine.model.permission import covers
-
-Json = dict[str, Any]
 
 
 class Part(BaseModel):

@@ -9,7 +9,8 @@ from pydantic import Field
 
 from app.cli.differences import difference
 from app.client.api import ApiClient
-from app.features.mcp.tool import Change, Json, Part, tool
+from app.features.mcp.answers import Json
+from app.features.mcp.tool import Change, Part, tool
 from app.features.mcp.tools.jobs import Timing
 from app.features.resources.cli import explanation
 from app.features.resources.stored import JOB, WORKFLOW, find_plural, read_document

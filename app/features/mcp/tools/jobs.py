@@ -8,7 +8,8 @@ from pydantic import Field
 
 from app.cli.documents import job_ref
 from app.client.api import ApiClient
-from app.features.mcp.tool import Json, Part, tool
+from app.features.mcp.answers import Json
+from app.features.mcp.tool import Part, tool
 
 Ref = Annotated[str, Field(description="The job, by ID or as namespace/name.")]
 Limit = Annotated[int, Field(ge=1, le=100, description="Maximum number of results to return.")]

@@ -9,7 +9,8 @@ from pydantic import Field
 
 from app.cli.documents import job_ref
 from app.client.api import ApiClient
-from app.features.mcp.tool import Change, Json, tool
+from app.features.mcp.answers import Json
+from app.features.mcp.tool import Change, tool
 from app.features.mcp.tools.jobs import Ref
 from app.features.mcp.tools.runs import Moment, Run
 from app.formats.document import write_yaml

@@ -9,7 +9,8 @@ from pydantic import AfterValidator, Field
 from app.cli.documents import job_ref
 from app.cli.times import as_rfc3339
 from app.client.api import ApiClient
-from app.features.mcp.tool import Json, Part, tool
+from app.features.mcp.answers import Json
+from app.features.mcp.tool import Part, tool
 from app.features.mcp.tools.jobs import Cursor, Limit, Ref
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.validation.reader import one_of

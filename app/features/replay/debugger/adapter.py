@@ -21,10 +21,10 @@ from app.features.replay.debugger.loading import load
 from app.features.replay.debugger.stops import DEFAULT, FILTERS, BreakpointSet, Hit
 from app.features.replay.debugger.trail import Trail
 from app.features.replay.debugger.values import VariableTree, format_variable
+from app.features.replay.debugger.wire import Json
 from app.sdk.chronos_client.errors import ChronosError as ClientError
 from engine.core.errors import ChronosError
 
-Json = dict[str, Any]
 Connect = Callable[[str], ApiClient]
 """Factory for an API client of the node at a URL. An empty URL means the default node."""
 STEP_BITS: Final = 17

@@ -5,15 +5,15 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from analytics.replay.breakpoints import Breakpoint, parse_breakpoint
 from app.features.replay.debugger.dap_arguments import LineBreakpoint, NamedBreakpoint
 from app.features.replay.debugger.job_text import JobText
 from app.features.replay.debugger.trail import Trail
+from app.features.replay.debugger.wire import Json
 from engine.core.errors import InvalidDocument
 
-Json = dict[str, Any]
 FILTERS: Final[Mapping[str, tuple[str, str, str]]] = {
     "failed": ("Failed attempts", "kind error", "Each attempt that ended with an error."),
     "refused": (

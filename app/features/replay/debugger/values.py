@@ -10,8 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from analytics.replay.expression import KEYWORDS
 from analytics.replay.view import View
+from app.features.replay.debugger.wire import Json
 
-Json = dict[str, Any]
 PREVIEW_LENGTH_MAX: Final = 120
 """Maximum length of the one-line preview of an expandable value."""
 WAITS: Final = (
