@@ -21,12 +21,11 @@ from analytics.stats.change_points import VALUES_MIN, change_points, running_med
 from analytics.stats.hours import hours_of_week
 from analytics.stats.level import trimmed_mean
 from analytics.stats.seasonality import WeeklySeasonality
-from engine.core.clock import DAY_US, HOUR_US
+from engine.core.clock import HOUR_US, WEEK_US
 from engine.core.ids import Instant
 
 HOURS_MAX: Final = 1_500
 """Number of recent hours with a successful run that are searched for level shifts."""
-WEEK_US: Final = 7 * DAY_US
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,8 @@ from pydantic import Field, field_validator, model_validator
 
 from app.config.section import Section
 from app.config.setting_sources import with_secret
-from app.config.values import MINUTE_US, SECRET_LENGTH_MIN, Duration, IssuerUrl, Names, WebAddresses
+from app.config.values import SECRET_LENGTH_MIN, Duration, IssuerUrl, Names, WebAddresses
+from engine.core.clock import MINUTE_US
 
 
 class ApiKeySettings(Section):

@@ -62,10 +62,7 @@ from app.config.sections import (
 )
 from app.config.setting_sources import expand, find_misspelled_variables, find_unexpanded_variables
 from app.config.values import (
-    DAY_US,
     FOREVER,
-    MINUTE_US,
-    SECOND_US,
     SECRET_LENGTH_MIN,
     Address,
     Addresses,
@@ -84,6 +81,7 @@ from app.config.values import (
 )
 from app.feature import features
 from app.formats.text import NotUnicode, decode, read_bytes
+from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.errors import InvalidDocument, Problem
 
 __all__ = [

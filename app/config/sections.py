@@ -20,8 +20,6 @@ from pydantic import (
 from app.config.section import Section
 from app.config.setting_sources import with_secret
 from app.config.values import (
-    MINUTE_US,
-    SECOND_US,
     Address,
     Addresses,
     Certificates,
@@ -40,6 +38,7 @@ from app.config.values import (
     split_address,
 )
 from engine.core.certificates import TlsFiles
+from engine.core.clock import MINUTE_US, SECOND_US
 from engine.model.credentials.node_identity import NodeIdentityPolicy, metadata_servers
 from engine.model.kinds.retention import check_rule_scope
 

@@ -16,15 +16,13 @@ from pydantic import BeforeValidator, Field
 from pydantic_settings import NoDecode
 
 from engine.core.authorities import trusted_certificates
+from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.hosts import is_this_machine
 from engine.core.rates import parse_rate
 
-SECOND_US: Final = 1_000_000
-DAY_US: Final = 86_400 * SECOND_US
 FOREVER: Final = "forever"
-MINUTE_US: Final = 60 * SECOND_US
 SECRET_LENGTH_MIN: Final = 16
 _PROXY: Final = re.compile(r"(https?|socks4a?|socks5h?)://[^\s/]+/?")
 _ORIGIN: Final = re.compile(r"\*|[a-z][a-z0-9+.-]*://[^/\s]+")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Final
 from urllib.parse import quote
 
@@ -22,7 +23,6 @@ from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
 PATH: Final = "/live/rooms"
-SERVER_FAULT: Final = 500
 REJECTION_CODE_BASE: Final = 4000
 """Base of the close codes that report the node's HTTP errors: 403 becomes 4403."""
 TRY_AGAIN: Final = 1013
@@ -47,7 +47,9 @@ async def proxy_room(socket: WebSocket) -> None:
             await _relay(socket, node)
     except InvalidStatus as error:
         status = error.response.status_code
-        if status < SERVER_FAULT:  # browsers hide the status of a rejected handshake from the page
+        if (
+            status < HTTPStatus.INTERNAL_SERVER_ERROR
+        ):  # browsers hide the status of a rejected handshake from the page
             await socket.accept()
             await socket.close(REJECTION_CODE_BASE + status)
         else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from http import HTTPStatus
 from typing import Any, Protocol, TypeVar
 
 import httpx
@@ -11,7 +12,7 @@ import streamlit as st
 from app.client.documents import name_of
 from app.client.errors import ApiError, Unreachable
 from app.client.policy_warnings import collect_warnings
-from app.console.session import SERVER_FAULT, Console
+from app.console.session import Console
 
 T = TypeVar("T")
 
@@ -39,7 +40,7 @@ def save_form(
         with collect_warnings() as warnings:
             saved = write(console.intent(name))
     except ApiError as error:
-        if error.status < SERVER_FAULT:
+        if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
             console.done(name)
         form.errors = [(detail["field"], _reason(detail)) for detail in error.details]
         form.errors = form.errors or [("", error.message)]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from http import HTTPStatus
 from typing import Any, TypeVar
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
@@ -39,8 +40,6 @@ _INTENT = "_intent_"
 _SHOWN = "_shown"
 _IDENTIFYING_PARAMS = ("id", "run")
 """URL parameters that identify which resource or run a page shows."""
-SERVER_FAULT = 500
-"""Lowest HTTP status at which a write may or may not have been applied."""
 WRITE_TIMEOUT_S = 120.0
 """How long a page waits for the result of a write, which a busy node can be slow to return."""
 SLOW_WRITE = (
@@ -187,7 +186,7 @@ class Console:
             try:
                 return action(key)
             except ApiError as error:
-                if error.status < SERVER_FAULT:
+                if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                     self.done(name)
                 raise
 

@@ -14,6 +14,10 @@ SECOND_US = 1_000_000
 MINUTE_US = 60 * SECOND_US
 HOUR_US = 60 * MINUTE_US
 DAY_US = 24 * HOUR_US
+WEEK_US = 7 * DAY_US
+FOREVER_US = 1 << 60  # the end of a period without one
+HOUR_S = 3_600
+DAY_S = 24 * HOUR_S
 FORMAT_CACHE_SIZE = 4_096
 """How many formatted seconds are cached. Thousands of jobs often share the same second."""
 _FIRST = -62_135_596_800 * SECOND_US  # 0001-01-01

@@ -7,16 +7,14 @@ clock changes exactly as cron expressions do. Any other interval is elapsed time
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import Final, NamedTuple
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from engine.core.clock import SECOND_US, from_datetime
+from engine.core.clock import DAY_US, SECOND_US, from_datetime
 from engine.timing.cron import Cron, DstPolicy, ShiftedCron
 from engine.timing.fields import parse_fields
 from engine.timing.schedule import BoundedSchedule, Every, starting_at
 from engine.timing.zones import Zone
-
-_DAY_US: Final = 86_400 * SECOND_US
 
 
 class FixedStartInterval(NamedTuple):
@@ -28,7 +26,7 @@ class FixedStartInterval(NamedTuple):
     @property
     def days(self) -> int:
         """The interval in days, or 0 if it is not a whole number of days."""
-        return 0 if self.period_us % _DAY_US else self.period_us // _DAY_US
+        return 0 if self.period_us % DAY_US else self.period_us // DAY_US
 
     @property
     def wall_us(self) -> int:
@@ -53,7 +51,7 @@ class _DayInterval(Cron):
     def __init__(self, interval: FixedStartInterval, zone: Zone, dst: DstPolicy):
         daily = parse_fields(f"{interval.start:%S %M %H} * * *")
         super().__init__(f"@every {interval.days}d from {interval.start}", daily, zone, dst)
-        self._first_day = interval.wall_us // _DAY_US
+        self._first_day = interval.wall_us // DAY_US
         self._period_days = interval.days
 
     def _load_month(self, day: int) -> tuple[int, int, int]:

@@ -13,12 +13,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final
 
-from engine.core.clock import DAY_US, SECOND_US
+from engine.core.clock import DAY_S, DAY_US, SECOND_US
 from engine.core.ids import Instant
 from engine.timing.zones import Zone
 
-_DAY: Final = 86_400
-_MARGIN: Final = 2 * _DAY  # no time zone is further from UTC than this
+_MARGIN: Final = 2 * DAY_S  # no time zone is further from UTC than this
 
 
 def wall_at(zone: Zone, instant: Instant) -> int:
@@ -106,7 +105,7 @@ def gaps_over_midnight(zone: Zone, low: Instant, high: Instant) -> Iterator[Inst
     segment = bisect_right(table.starts, low // SECOND_US - 1)
     while segment < len(table.offsets) and (change_s := table.starts[segment]) * SECOND_US <= high:
         before, after = table.offsets[segment - 1 : segment + 1]
-        if (change_s + before) // _DAY < (change_s + after) // _DAY:
+        if (change_s + before) // DAY_S < (change_s + after) // DAY_S:
             yield change_s * SECOND_US
         segment += 1
 
@@ -119,5 +118,5 @@ def missing_days(zone: Zone) -> frozenset[int]:
     return frozenset(
         day
         for change_s, (before, after) in jumps
-        for day in range(-(-(change_s + before) // _DAY), (change_s + after) // _DAY)
+        for day in range(-(-(change_s + before) // DAY_S), (change_s + after) // DAY_S)
     )

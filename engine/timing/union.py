@@ -7,12 +7,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from engine.core.clock import SECOND_US
+from engine.core.clock import DAY_S, SECOND_US
 from engine.core.ids import Instant
 from engine.timing.cron import BETWEEN_MAX, Cron
 
 SEPARATOR: Final = ";"
-_DAY_S: Final = 86_400
 
 
 def expressions_of(text: str) -> list[str]:
@@ -86,8 +85,8 @@ class CronUnion:
         counts: dict[tuple[int, int, tuple[bool, ...]], int] = {}
         total = 0
         while low < high:
-            day, first = divmod(low, _DAY_S)
-            length = min(high - low, _DAY_S - first)
+            day, first = divmod(low, DAY_S)
+            length = min(high - low, DAY_S - first)
             matches = tuple(part.matches_day(day) for part in parts)
             key = (first, length, matches)
             if key not in counts:

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.session import SERVER_FAULT, Console
+from app.console.session import Console
 from app.console.widgets.format import plain
 
 if TYPE_CHECKING:
@@ -82,7 +83,9 @@ def log_viewer(
         found = _search(read, request.get("search"), found if shown_key == key else None)
         notice, retries = log["notice"], log["state"] == "copying"
     except (ApiError, Unreachable) as error:  # keep the lines and the position during an outage
-        if shown_key != key or (isinstance(error, ApiError) and error.status < SERVER_FAULT):
+        if shown_key != key or (
+            isinstance(error, ApiError) and error.status < HTTPStatus.INTERNAL_SERVER_ERROR
+        ):
             raise
         log, notice, retries = shown, "the log cannot be read at the moment; trying again", True
     st.session_state["_log_shown"] = key, log, found

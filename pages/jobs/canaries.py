@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import pandas as pd
@@ -17,7 +18,6 @@ from app.console.widgets.layout import card
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-CONFLICT: Final = 409
 _EXAMPLE: Final = '{"timeout": "2m"}'
 
 
@@ -28,7 +28,7 @@ def canary_card(console: Console, job: types.Job) -> None:
     try:
         canary = console.client.jobs.read_canary(job["id"])
     except ApiError as error:
-        if error.status != CONFLICT:
+        if error.status != HTTPStatus.CONFLICT:
             raise
         st.rerun()  # the rollout ended while the page was open
     new, before = canary["new"], canary["before"]

@@ -10,12 +10,11 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.format import plain
+from app.console.widgets.schema_form import REQUIRED_MARK
 from engine.model.credentials.redaction import is_secret_reference
 
 TEXT_AREA_LENGTH_MIN: Final = 300
 """A text variable whose maximum length is at least this gets a multi-line field."""
-REQUIRED_MARK: Final = " ∗"
-"""Label suffix for required fields. It is not the asterisk that Markdown interprets."""
 SECRET_PLACEHOLDER: Final = "press Enter after typing"
 """Placeholder for secret fields, which tells the user to press Enter.
 

@@ -21,6 +21,7 @@ from app.formats.workflow_text import workflow_document_from_text, workflow_sour
 from engine.core.errors import InvalidDocument
 from engine.model.targets.workflow import CONFIGS
 from engine.model.workflows.workflow_document import STEPS
+from engine.timing.parse import MANUALLY
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.editor_state import CanvasState, canvas_state_for
 from pages.workflows.prerequisites import show_missing_prerequisites
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 PAGE: Final = "workflow"
 FAILED_RUN: Final = "failed_run"
 """The URL parameter for the run from which the editor was opened, and which it offers to resume."""
-MANUALLY: Final = "@manually"
 FORM_FIELDS: Final = ("name", "schedule")
 TYPES: Final = ("http", *CONFIGS, *sorted({*STEPS} - {"http", *CONFIGS}))
 NEW_WORKFLOW_YAML: Final = """\

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from analytics.charts.colors import STATUS_COLOR
 from analytics.charts.units import milliseconds
+from engine.core.clock import HOUR_S
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -19,7 +20,6 @@ COLORS: Final = {
     "reused": STATUS_COLOR["success"],
 }
 FAILED: Final = ("failed", "unknown")
-_HOUR_S: Final = 3_600
 
 
 def seconds_of(state: types.WorkflowRun | types.NodeState) -> float | None:
@@ -35,7 +35,7 @@ def duration_of(state: types.WorkflowRun | types.NodeState) -> str:
     seconds = seconds_of(state)
     if not seconds:
         return ""
-    return milliseconds(seconds * 1000) if seconds < 2 * _HOUR_S else f"{seconds / _HOUR_S:.1f} h"
+    return milliseconds(seconds * 1000) if seconds < 2 * HOUR_S else f"{seconds / HOUR_S:.1f} h"
 
 
 def short_error(state: types.NodeState) -> str:

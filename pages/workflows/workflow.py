@@ -23,11 +23,12 @@ from app.console.widgets.button_keys import is_click_current, subject_key
 from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.run_inputs import run_button_with_inputs
 from app.console.widgets.started_by import started_by
+from engine.timing.parse import MANUALLY
 from pages.jobs.review import review_notice
 from pages.triggers.job_trigger import new_trigger_button
 from pages.work.run_work import offer_repair
 from pages.workflows.definition import workflow_graph, workflow_versions
-from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor
+from pages.workflows.editor import workflow_draft, workflow_editor
 from pages.workflows.grid import runs_grid
 from pages.workflows.prerequisites import show_missing_prerequisites
 from pages.workflows.runs import workflow_run

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from engine.core.clock import DAY_US, SystemClock
+from engine.core.clock import DAY_US, FOREVER_US, SystemClock
 from engine.core.errors import CorruptData, NotReady
 from engine.history.queries.history import Queries
 from engine.history.retention.cold_archive import (
@@ -21,11 +21,7 @@ from engine.history.retention.cold_archive import (
     write_day,
 )
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, Day
-from engine.history.retention.cold_retention import (
-    FOREVER_US,
-    apply_retention_to_day,
-    retention_digest,
-)
+from engine.history.retention.cold_retention import apply_retention_to_day, retention_digest
 from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, Retention, Rule
 from engine.history.store import History
 from engine.state.messages.jobs import JobCreated

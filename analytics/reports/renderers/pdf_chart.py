@@ -15,7 +15,8 @@ from analytics.charts.colors import ANNOTATION_COLOR, STATUS_COLOR
 from analytics.charts.plot import CELL_SIZE, MARKERS_MAX, SHADED_MAX
 from analytics.reports.document import Chart
 from analytics.reports.renderers.pdf_text import REGULAR, font_runs
-from analytics.reports.renderers.ticks import DAY_S, time_ticks, value_ticks
+from analytics.reports.renderers.ticks import time_ticks, value_ticks
+from engine.core.clock import DAY_S
 
 GREY: Final = colors.HexColor("#5b6678")
 RULE: Final = colors.HexColor("#e2e6ee")

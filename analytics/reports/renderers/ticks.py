@@ -7,9 +7,8 @@ from typing import Final
 
 from analytics.charts.bins import time_step
 from analytics.charts.units import axis_unit, round_step
-from engine.core.clock import SECOND_US, to_datetime
+from engine.core.clock import DAY_S, SECOND_US, to_datetime
 
-DAY_S: Final = 86_400
 _FIRST_MONDAY_S: Final = 4 * DAY_S
 
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
+from http import HTTPStatus
 from typing import Any, Final, Generic, NamedTuple
 
 import streamlit as st
 
 from app.client.errors import ApiError
-from app.console.session import SERVER_FAULT, Console
+from app.console.session import Console
 from app.console.table.paging import R
 from app.console.widgets.format import plain
 from engine.core.english import counted
@@ -90,7 +91,9 @@ def confirm_each(
             try:
                 request(item.id, idempotency_key=sub_request_id(key, item.id))
             except ApiError as error:
-                if error.status >= SERVER_FAULT:  # the outcome is unknown, so the click is repeated
+                if (
+                    error.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+                ):  # the outcome is unknown, so the click is repeated
                     raise
                 skipped.append((item.label, error.message))
         return Result(f"{counted(len(items) - len(skipped), noun)} {past}", skipped)

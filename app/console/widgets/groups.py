@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import Any, Final, Literal
 
 import streamlit as st
@@ -11,7 +12,6 @@ from app.console.session import Console
 from engine.core.english import counted
 from engine.core.ids import is_job_id
 
-NOT_FOUND: Final = 404
 JOBS_OFFERED: Final = 200
 GroupKind = Literal["tags", "namespaces"]
 KINDS: Final[dict[str, GroupKind]] = {"Tag": "tags", "Namespace": "namespaces"}
@@ -73,6 +73,6 @@ def _sizes(console: Console, kind: GroupKind) -> dict[str, int]:
     try:
         return {group["name"]: group["jobs"] for group in console.client.list_groups()[kind]}
     except ApiError as error:
-        if error.status != NOT_FOUND:
+        if error.status != HTTPStatus.NOT_FOUND:
             raise
         return {}  # older nodes do not list groups, but the user can still type a name

@@ -21,6 +21,7 @@ from engine.model.validation.checked import is_multiline_field
 Choices = Callable[[Iterable[str]], list[str]]
 """Function that lists the names available for the kinds in a field's `x-names`."""
 REQUIRED_MARK: Final = " ∗"
+"""Label suffix for required fields. It is not the asterisk that Markdown interprets."""
 NUMBERS: Final = {"integer": int, "number": float}
 LABEL_SPELLINGS: Final = {
     "url": "URL",

@@ -9,7 +9,8 @@ from pydantic import Field, model_validator
 
 from app.config.section import Section
 from app.config.setting_sources import with_secret
-from app.config.values import SECOND_US, Duration, WebAddress
+from app.config.values import Duration, WebAddress
+from engine.core.clock import SECOND_US
 
 
 class AssistantSettings(Section):

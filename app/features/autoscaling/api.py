@@ -19,8 +19,6 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.autoscaling.calendar_histories import calendar_histories
 from app.features.autoscaling.capacity_plan import (
-    DAY_US,
-    HOUR_US,
     AutoscalerScope,
     CapacityForecast,
     forecast_capacity,
@@ -38,7 +36,7 @@ from app.features.autoscaling.schemas import (
 from app.features.forecasts.models_api import job_identity
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
-from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US, rfc3339
 from engine.core.english import counted
 from engine.history.queries.workload import recent_runs_overall as latest_runs
 from engine.model.kinds import KINDS

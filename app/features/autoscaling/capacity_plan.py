@@ -40,7 +40,7 @@ from app.features.autoscaling.calendar_histories import calendar_histories
 from app.features.forecasts.dependencies import upstream_jobs, waits_for, waits_for_all
 from app.node.hourly_history import HISTORY_US
 from app.node.runnable_fires import runnable_fires
-from engine.core.clock import MINUTE_US, SECOND_US
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_target_name, normalize_target_name
@@ -53,8 +53,6 @@ from engine.model.workflows.workflow import jobs_run_by, step_job
 from engine.state.view import View
 from engine.timing.schedule import Schedule
 
-HOUR_US: Final = 60 * MINUTE_US
-DAY_US: Final = 24 * HOUR_US
 HORIZON_MINUTES: Final = 25 * 60
 """Minutes that a plan covers from the start of its hour, plus start-up and cooldown time."""
 ROWS_MAX: Final = 1_000_000

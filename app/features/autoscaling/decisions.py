@@ -13,13 +13,12 @@ from analytics.advice.capacity.demand import STEP_S
 from analytics.advice.capacity.planning import Strategy
 from analytics.advice.capacity.pool import WorkerCountPolicy, lookback_steps, workers_for
 from app.features.autoscaling.capacity_plan import (
-    HOUR_US,
     AutoscalerScope,
     CapacityForecast,
     forecast_capacity,
 )
 from app.features.autoscaling.demand import slot_demand
-from engine.core.clock import MINUTE_US, SECOND_US
+from engine.core.clock import HOUR_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.history.queries.workload import finished_attempts
 from engine.history.readable import Readable

@@ -23,13 +23,13 @@ from app.features.executions.queries import catch_up
 from app.node.services import Services
 from app.writes.policies import add_warning
 from app.writes.run_previews import fire_time_context, previewed_inputs
-from engine.core.clock import DAY_US, rfc3339
+from engine.core.clock import DAY_US, FOREVER_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import Problem
 from engine.core.ids import backfill_id
 from engine.guard.policy.runs import describe_hold
 from engine.history.queries.fire_times import was_backfilled
-from engine.history.queries.work import FOREVER_US, count_repaired, lost_runs
+from engine.history.queries.work import count_repaired, lost_runs
 from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.backfill_document import backfill_document, parse_backfill

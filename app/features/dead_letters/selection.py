@@ -12,11 +12,11 @@ from msgspec import json
 from app.features.dead_letters.queries import without_superseded_steps
 from app.writes.refused import values_not_stored
 from engine.core import limits
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant
 from engine.dispatch.target_names import job_target_name, normalize_target_name
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.queries.work import FOREVER_US, LostRun, last_done, lost_runs
+from engine.history.queries.work import LostRun, last_done, lost_runs
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext

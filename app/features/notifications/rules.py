@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.containment import contained
 from engine.core.ids import Instant
 from engine.model.demo import COMPANY_NAMESPACES, is_demo_job, is_demo_resource
@@ -17,8 +17,6 @@ from engine.model.resource import FROM_0_1_2, Resource
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
-
-_MINUTE_US: Final = 60_000_000
 
 
 class Rule(NamedTuple):
@@ -151,7 +149,7 @@ def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:
     """Return an alert rule's last two `done_by` deadlines that have passed, and its next."""
     zone = find_zone(spec.timezone)
     wall = wall_at(zone, now)
-    due = wall // DAY_US * DAY_US + minute_of(spec.done_by) * _MINUTE_US
+    due = wall // DAY_US * DAY_US + minute_of(spec.done_by) * MINUTE_US
     if due > wall:
         due -= DAY_US
     return (

@@ -26,7 +26,6 @@ from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.reports.definitions import (
-    WEEK_US,
     Definition,
     default_period,
     find_definition,
@@ -41,7 +40,7 @@ from app.features.sql.streaming import NOTICE_HEADER
 from app.node.services import Services
 from app.node.worker_tasks import RenderedReport
 from engine.core import limits
-from engine.core.clock import SECOND_US, rfc3339
+from engine.core.clock import SECOND_US, WEEK_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written

@@ -18,7 +18,7 @@ from app.features.sql.saved_queries import (
     title_of,
 )
 from app.formats.definitions import read_yaml
-from engine.core.clock import DAY_US, from_datetime, to_datetime
+from engine.core.clock import DAY_US, WEEK_US, from_datetime, to_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
@@ -31,7 +31,6 @@ from engine.timing.time_ranges import previous_period
 
 KIND: Final = "report"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
-WEEK_US: Final = 7 * DAY_US
 
 
 class Definition(NamedTuple):

@@ -6,6 +6,7 @@ import os
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterable
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final
 
@@ -28,7 +29,6 @@ Json = dict[str, Any]
 ERROR_PREFIX: Final = "# not saved: "
 HEAD: Final = "# chronosctl edit: "
 _GENERATED_PREFIXES: Final = (HEAD, ERROR_PREFIX)
-BAD_REQUEST: Final = 400
 
 
 def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
@@ -87,7 +87,7 @@ def _edit_until_saved(file: Path, save: Callable[[Json], Json]) -> int:
         except InvalidDocument as error:
             errors = [str(problem) for problem in error.problems]
         except ApiError as error:
-            if error.status != BAD_REQUEST:
+            if error.status != HTTPStatus.BAD_REQUEST:
                 print_notice(f"the text is in {file}")
                 raise
             errors = [f"{detail['field']}: {detail['reason']}" for detail in error.details]

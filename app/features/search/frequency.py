@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from engine.core.clock import SECOND_US
+from engine.core.clock import DAY_S, HOUR_S, SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of
@@ -17,8 +17,6 @@ SAMPLED_FIRES: Final = 4
 NIGHT: Final = (20, 6)
 """The hours at which night begins and ends, in the job's time zone."""
 NIGHTLY: Final = "nightly"
-HOUR_S: Final = 3_600
-DAY_S: Final = 24 * HOUR_S
 NAMED_INTERVALS: Final = {
     "hourly": (HOUR_S, HOUR_S),
     "daily": (DAY_S, DAY_S),

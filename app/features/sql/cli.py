@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar, cast
 
@@ -36,7 +37,6 @@ app = typer.Typer(
 
 COLUMNS: Final = ("name", "version", "title", "owner", "description")
 T = TypeVar("T")
-HTTP_NOT_FOUND: Final = 404
 INTERRUPTED: Final = 130
 
 Name = Annotated[str, typer.Argument(help="The saved query, as name or namespace/name.")]
@@ -395,7 +395,7 @@ def _exists(client: ApiClient, ref: str) -> bool:
     try:
         client.queries.read(ref)
     except ApiError as error:
-        if error.status != HTTP_NOT_FOUND:
+        if error.status != HTTPStatus.NOT_FOUND:
             raise
         return False
     return True

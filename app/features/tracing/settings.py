@@ -12,7 +12,8 @@ from pydantic_settings import NoDecode
 
 from app.config.section import Section
 from app.config.setting_sources import with_secret
-from app.config.values import SECOND_US, Certificates, Duration, WebAddress
+from app.config.values import Certificates, Duration, WebAddress
+from engine.core.clock import SECOND_US
 
 PATH: Final = "/v1/traces"
 GRPC_PORT: Final = 4317

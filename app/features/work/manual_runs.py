@@ -13,9 +13,10 @@ from msgspec import json
 from app.features.work.candidates import Candidate
 from app.features.work.past_work import PastWork
 from app.writes.run_previews import fire_time_context, values_read
+from engine.core.clock import FOREVER_US
 from engine.core.ids import Instant, JobId
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.queries.work import FOREVER_US, read_work
+from engine.history.queries.work import read_work
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from engine.dispatch.http.headers import job_header_lines
-from engine.model.credentials.hosts import host_port_of
+from engine.model.credentials.hosts import PORT_MAX, host_port_of
 from engine.model.credentials.redaction import redacted_body, redacted_headers, redacted_url
 from engine.model.jobs.job import Job, Webhook, WebhookAuth
 from engine.model.validation.urls import sendable_url
@@ -23,7 +23,6 @@ BODY_READ_MAX: Final = 16 * BODY_SHOWN
 HEADERS_SHOWN: Final = 50
 VALUE_SHOWN: Final = 256
 HTTP_PORT: Final = 80
-PORT_MAX: Final = 0xFFFF
 
 HostPort = tuple[str, int]
 """A host name and a port."""

@@ -14,7 +14,7 @@ import duckdb
 import orjson
 
 from engine.core import limits
-from engine.core.clock import MINUTE_US, rfc3339
+from engine.core.clock import FOREVER_US, MINUTE_US, rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.attempts import attempts, attempts_detail, injection_labels
@@ -54,7 +54,6 @@ TIMELINE_JOBS: Final = 14
 TIMELINE_BARS: Final = 200
 SERIES_MAX: Final = 200
 CLOCK_SKEW_MAX_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
-FOREVER_US: Final = 1 << 60
 _COLUMNS: Final = expand(
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
     "epoch_us(scheduled_time), epoch_us(scheduled_until), epoch_us(started_at), "

@@ -5,11 +5,11 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
@@ -17,8 +17,6 @@ from engine.model.runs.context import RunContext
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.work import WorkRecord
 from engine.timing.schedule import Span
-
-FOREVER_US: Final = 1 << 60
 
 
 class LostRun(NamedTuple):

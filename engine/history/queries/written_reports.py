@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.queries.history import FOREVER_US
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 

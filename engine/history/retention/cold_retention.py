@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from msgspec import structs
 
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant
 from engine.history.retention.cold_archive import TABLES, load_cold_rows, write_rows
 from engine.history.retention.cold_cache import Day, Piece
@@ -17,8 +17,6 @@ from engine.history.retention.policy import LegalHoldScope, Retention, expiry_co
 
 if TYPE_CHECKING:
     from engine.history.store import History
-
-FOREVER_US: Final = 1 << 60
 
 
 def retention_digest(retention: Retention, held: LegalHoldScope, now_us: Instant, day: Day) -> str:

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 
 import engine
 from engine.core import limits
-from engine.core.clock import SystemClock
+from engine.core.clock import FOREVER_US, SystemClock
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, new_query_id
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
@@ -48,7 +48,6 @@ STREAM_SECONDS_MAX: Final = 3600.0
 KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
-FOREVER_US: Final = 1 << 60
 FILTERED_SQL_TABLES: Final = (JOBS.name, *(table.name for table in STORED))
 """The tables whose rows are filtered by what the caller may see. Views follow their tables."""
 

@@ -28,16 +28,15 @@ from app.features.assistant.model_checks.mentions import (
 )
 from app.features.assistant.model_checks.vocabulary import DAY, HOUR, MINUTE, MONTH, WEEK, YEAR
 from app.features.assistant.sentences import Draft
-from engine.core.clock import SECOND_US
+from engine.core.clock import DAY_US, SECOND_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.timing.parse import parse_schedule
 from engine.timing.schedule import Every, Once, Schedule
 
-_DAY_US: Final = DAY * SECOND_US
 _SAMPLE_DAYS: Final = 366
-_SAMPLE_US: Final = 40 * 365 * _DAY_US
+_SAMPLE_US: Final = 40 * 365 * DAY_US
 """Long enough for a yearly schedule to fire on every day of the week."""
 _OPTIONS: Final = frozenset({"retry_policy", "timeout"})
 _ALL_WEEKDAYS: Final = range(7)
@@ -113,17 +112,17 @@ def _sample(schedule: Schedule, timezone: str, now: Instant) -> _Fires:
             return _Fires([], [])
         local = datetime.fromtimestamp(schedule.at // SECOND_US, ZoneInfo(timezone))
         return _Fires([local.date()], [local.hour * HOUR + local.minute * MINUTE + local.second])
-    starts, after = list[int](), now - now % _DAY_US - 1
+    starts, after = list[int](), now - now % DAY_US - 1
     while len(starts) < _SAMPLE_DAYS:
         fire = schedule.next_after(after)
         if fire is None or fire > now + _SAMPLE_US:
             break
-        starts.append(fire - fire % _DAY_US)
-        after = starts[-1] + _DAY_US - 1
-    first_day = schedule.between(starts[0] - 1, starts[0] + _DAY_US - 1, 1440) if starts else []
+        starts.append(fire - fire % DAY_US)
+        after = starts[-1] + DAY_US - 1
+    first_day = schedule.between(starts[0] - 1, starts[0] + DAY_US - 1, 1440) if starts else []
     return _Fires(
         [datetime.fromtimestamp(start // SECOND_US, UTC).date() for start in starts],
-        [fire % _DAY_US // SECOND_US for fire in first_day],
+        [fire % DAY_US // SECOND_US for fire in first_day],
     )
 
 

@@ -10,6 +10,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from email.utils import parsedate_to_datetime
+from http import HTTPStatus
 from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
@@ -34,7 +35,6 @@ CONNECT_S: Final = 10.0
 CALL_S: Final = 15.0
 START_S: Final = 120.0
 """How long creating or starting a container may take, which can involve copying a volume."""
-NOT_FOUND: Final = 404
 GATEWAY_ERRORS: Final = (502, 503, 504)
 """Statuses that a proxy in front of the engine returns while the engine is down."""
 RUNNING: Final = ("running", "paused", "restarting", "stopping")
@@ -187,7 +187,7 @@ class Engine:
         try:
             details = await self._call("GET", f"/containers/{container}/json")
         except Refused as refusal:
-            if refusal.status == NOT_FOUND:
+            if refusal.status == HTTPStatus.NOT_FOUND:
                 return None
             raise
         state = details["State"]
@@ -224,7 +224,7 @@ class Engine:
         except tarfile.TarError as error:
             raise Refused(0, f"the engine sent no valid archive: {error}") from None
         except Refused as refusal:
-            if refusal.status == NOT_FOUND:
+            if refusal.status == HTTPStatus.NOT_FOUND:
                 return b""
             raise
         return archive[member.offset_data :][: min(member.size, size_max)] if member else b""

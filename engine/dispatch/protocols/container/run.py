@@ -8,6 +8,7 @@ from collections.abc import Callable
 from contextlib import AsyncExitStack, aclosing, suppress
 from datetime import timedelta
 from functools import partial
+from http import HTTPStatus
 from typing import Any, Final
 
 from msgspec import structs
@@ -19,7 +20,7 @@ from engine.dispatch.commands.output_file import READ_BYTES, with_output_file
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.command import error_of
-from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
+from engine.dispatch.protocols.container.engine import Container, Engine, Refused
 from engine.dispatch.remote.log import CUT_NOTICE, CUT_WARNING, RemoteLog
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Vanished, remote_work_name
 from engine.dispatch.replies import Refusal, Reply
@@ -95,7 +96,7 @@ class ContainerRun(RemoteWork):
                 if existing.is_running or existing.has_ended:
                     return
                 await self._discard()
-            elif refusal.status != NOT_FOUND or self._options.pull == "never":
+            elif refusal.status != HTTPStatus.NOT_FOUND or self._options.pull == "never":
                 raise
             else:
                 await self._pull()

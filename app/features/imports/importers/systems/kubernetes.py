@@ -27,7 +27,7 @@ from app.features.imports.importers.unrendered import (
     PLACEHOLDER_HINT,
 )
 from engine.core import limits
-from engine.core.clock import SECOND_US
+from engine.core.clock import DAY_S, SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.references import unescape
 from engine.model.jobs.job import Document
@@ -49,7 +49,6 @@ _TEXT_FIELDS: Final = (
 _ZONE: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
 _DEFAULT_BACKOFF_LIMIT: Final = 6
 """Kubernetes' default `backoffLimit`: how many times a failed pod is retried."""
-_DAY_S: Final = 86_400
 _MODES: Final = ("defaultMode", "mode")
 """Fields with file modes. Users write them in octal, which the YAML parser leaves as text."""
 _CONCURRENCY: Final = {"Allow": "allow", "Forbid": "forbid", "Replace": "replace"}
@@ -195,7 +194,7 @@ def _time_limits(job: Document, starting_deadline_s: Any) -> tuple[Document, lis
     """Return a job's timeout and catch-up window, and how they differ from the CronJob's."""
     differs = []
     deadline_s = int(job.get("activeDeadlineSeconds") or 0)
-    timeout_s = min(deadline_s or _DAY_S, limits.LONG_WAIT.maximum // SECOND_US)
+    timeout_s = min(deadline_s or DAY_S, limits.LONG_WAIT.maximum // SECOND_US)
     allowed_s = deadline_s or int(job["template"]["spec"].get("activeDeadlineSeconds") or 0)
     if allowed_s > timeout_s:
         differs.append(
