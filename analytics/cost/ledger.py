@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import Final
 
 from analytics.cost.money import DOLLAR, exact_decimal
-from analytics.cost.periods import EPOCH, day_spans, format_day
+from analytics.cost.periods import EPOCH, day_spans
 from analytics.cost.prices import PricedVersion, Rate, Service, price_versions
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -23,6 +23,7 @@ from engine.history.queries.costs import (
     versions_run_in,
 )
 from engine.history.readable import Readable
+from engine.model.calendar import iso_date
 from engine.model.workflows.workflow import workflow_id
 from engine.timing.zones import find_zone
 
@@ -116,7 +117,7 @@ def ledger(
     job_filter = None if any(rate.spec.machine_hour for rate in rates) else jobs
     has_idle = has_idle and jobs is None and executions is None and not namespace
     for begin, end, shift in _constant_price_spans(since, until, zone, rates, services):
-        day = format_day(begin // DAY_US)
+        day = iso_date(begin // DAY_US)
         versions = versions_run_in(history, begin, end, job_filter)
         if namespace:
             versions = [version for version in versions if version.namespace == namespace]

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.model.calendar import iso_date
 from engine.timing.local_days import day_at, first_instant_showing
 from engine.timing.zones import find_zone
 
@@ -46,7 +47,7 @@ class Period(NamedTuple):
         if self.kind in ("month", "year"):
             return begin.strftime("%B %Y" if self.kind == "month" else "%Y")
         if self.kind == "range":
-            return f"{begin} to {format_day(self.end - 1)}"
+            return f"{begin} to {iso_date(self.end - 1)}"
         if self.kind == "quarter":
             return f"quarter {(begin.month + 2) // 3} of {begin.year}"
         return f"{'week of ' if self.kind == 'week' else ''}{begin.isoformat()}"
@@ -77,15 +78,6 @@ def day_spans(zone: str, since: Instant, until: Instant) -> list[tuple[int, Inst
         for day in range(first, last + 1)
     )
     return [span for span in days if span[1] < span[2]]
-
-
-def format_day(day: int) -> str:
-    """Format a number of days since 1970 as an ISO date.
-
-    >>> format_day(20_600)
-    '2026-05-27'
-    """
-    return (EPOCH + timedelta(day)).isoformat()
 
 
 def day_start(zone: str, day: int) -> Instant:

@@ -32,6 +32,7 @@ from engine.model.pause import Pause, ScopeKind
 from engine.model.pause_document import pause_document
 from engine.model.targets.heartbeat import key_of
 from engine.state.machine import IDEMPOTENCY_KEY_REUSED
+from engine.timing.zones import find_zone
 
 if TYPE_CHECKING:
     from app.node.context import NodeContext
@@ -284,3 +285,12 @@ def instant(text: str, field: str) -> Instant:
         return from_datetime(datetime.fromisoformat(text.strip().replace(" ", "+")))
     except (ValueError, OverflowError):
         raise invalid(field, f"{text[:60]!r} is not a time", hint) from None
+
+
+def check_zone(zone: str) -> None:
+    """Raise InvalidDocument if the `zone` parameter is not a time zone."""
+    try:
+        find_zone(zone)
+    except InvalidDocument as error:
+        problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
+        raise InvalidDocument(problems) from None

@@ -19,7 +19,7 @@ from engine.core.authorities import trusted_certificates
 from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
-from engine.core.hosts import is_this_machine
+from engine.core.hosts import is_loopback_ip, is_this_machine
 from engine.core.rates import parse_rate
 
 FOREVER: Final = "forever"
@@ -65,10 +65,7 @@ def is_loopback(address: str) -> bool:
     host, _ = split_address(address)
     if host == "localhost":
         return True
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return False
+    return is_loopback_ip(host)
 
 
 def _address(value: object) -> object:

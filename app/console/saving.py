@@ -42,7 +42,7 @@ def save_form(
     except ApiError as error:
         if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
             console.done(name)
-        form.errors = [(detail["field"], _reason(detail)) for detail in error.details]
+        form.errors = [(detail["field"], format_detail(detail)) for detail in error.details]
         form.errors = form.errors or [("", error.message)]
         st.rerun()
     except Unreachable as error:
@@ -85,6 +85,7 @@ def _unreachable_message(error: Unreachable) -> str:
     return f"Not saved: {error.reason}. Save again when the node responds."
 
 
-def _reason(detail: Mapping[str, Any]) -> str:
+def format_detail(detail: Mapping[str, Any]) -> str:
+    """Format a problem of a rejected request with its hint."""
     hint = detail.get("hint")
     return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
-import hashlib
 import io
 import json
 import os
@@ -22,7 +21,7 @@ import structlog
 
 from app.config import generated
 from engine.core.errors import ChronosError, CorruptData
-from engine.core.files import open_atomically
+from engine.core.files import open_atomically, sha256_of
 from engine.logs.store import FOLDER as RUN_LOGS
 from engine.raft.membership import StoredMembership, read_membership, write_membership
 
@@ -227,7 +226,7 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
             name = str(path.relative_to(data_dir))
             is_left_out = name.partition("/")[0] in (*NOT_REPLACED, ADMIN_PASSWORD)
             if path.is_file() and not is_left_out:
-                digests[name] = _digest(path)
+                digests[name] = sha256_of(path)
                 tar.add(path, name)
         manifest = {"format": FORMAT, "version": version, "files": digests}
         _add_text(tar, MANIFEST, json.dumps(manifest, indent=2))
@@ -353,17 +352,12 @@ def _extract(archive: Path, folder: Path) -> dict[str, Any]:
             f"supports only {FORMAT}"
         )
     for name, digest in files.items():
-        if not (folder / name).is_file() or _digest(folder / name) != digest:
+        if not (folder / name).is_file() or sha256_of(folder / name) != digest:
             raise CorruptData(
                 f"{archive} is damaged: {name} is missing or does not match its checksum"
             )
     (folder / MANIFEST).unlink()
     return manifest
-
-
-def _digest(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def _add_text(tar: tarfile.TarFile, name: str, text: str) -> None:

@@ -50,7 +50,7 @@ def trusted_certificates(*more: Path, environment: Mapping[str, str] = os.enviro
     """
     certificates = dict.fromkeys(_from_environment(environment)) or dict.fromkeys(_system())
     for path in more:
-        extra = _certificates(path.read_bytes())
+        extra = _CERTIFICATE.findall(path.read_bytes())
         if not extra:
             raise ValueError(f"{path} contains no certificate in PEM format")
         certificates |= dict.fromkeys(extra)
@@ -95,13 +95,9 @@ def _from_environment(environment: Mapping[str, str]) -> Iterator[bytes]:
         paths += sorted(Path(directory).glob("*.[0-9]"))
     for path in paths:
         if path.is_file():  # a variable may be left over from another machine
-            yield from _certificates(path.read_bytes())
+            yield from _CERTIFICATE.findall(path.read_bytes())
 
 
 def _system() -> list[bytes]:
     files = [path for path in map(Path, SYSTEM_CA_BUNDLES) if path.is_file()]
-    return _certificates((files or [Path(certifi.where())])[0].read_bytes())
-
-
-def _certificates(pem: bytes) -> list[bytes]:
-    return _CERTIFICATE.findall(pem)
+    return _CERTIFICATE.findall((files or [Path(certifi.where())])[0].read_bytes())

@@ -7,6 +7,7 @@ undo a replacement.
 
 from __future__ import annotations
 
+import hashlib
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -85,3 +86,9 @@ def fsync_file(path: Path) -> None:
 
 def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags, _PRIVATE_MODE)
+
+
+def sha256_of(path: Path) -> str:
+    """Return the SHA-256 digest of a file, in hexadecimal."""
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -17,6 +17,11 @@ def is_this_machine(url: str) -> bool:
     host = urlsplit(url).hostname or ""
     if host == "localhost" or host.endswith(".localhost"):
         return True
+    return is_loopback_ip(host)
+
+
+def is_loopback_ip(host: str) -> bool:
+    """Return whether a host is written as a loopback IP address."""
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:

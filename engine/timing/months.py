@@ -7,6 +7,7 @@ represent every month. Days are counted from 1970-01-01, and weekdays from Sunda
 from __future__ import annotations
 
 from bisect import bisect_right
+from calendar import isleap
 from typing import Final
 
 DAYS_A_CYCLE: Final = 146_097
@@ -16,15 +17,11 @@ MONTH_LENGTHS: Final = (31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 _THURSDAY: Final = 4  # the weekday of 1970-01-01
 
 
-def _is_leap(year: int) -> bool:
-    return year % 4 == 0 and (year % 100 != 0 or year % 400 == 0)
-
-
 def _tables() -> tuple[tuple[int, ...], tuple[int, ...]]:
     firsts, kinds, day = [], [], 0
     for index in range(MONTHS_A_CYCLE):
         year, month = divmod(index, 12)
-        length = MONTH_LENGTHS[month] + (month == 1 and _is_leap(1970 + year))
+        length = MONTH_LENGTHS[month] + (month == 1 and isleap(1970 + year))
         firsts.append(day)
         kinds.append((length - 28) * 7 + (day + _THURSDAY) % 7)
         day += length

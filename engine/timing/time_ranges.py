@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from calendar import monthrange
 from collections.abc import Callable
-from datetime import UTC, datetime, time, timedelta
-from typing import Final, NamedTuple
+from datetime import UTC, date, datetime, time, timedelta
+from typing import Final, NamedTuple, TypeVar
 
 from engine.core.english import MONTHS, WEEKDAYS
 from engine.timing.numbers import AMOUNT, NUMBER, parse_number
@@ -44,6 +44,7 @@ _YEAR: Final = r"(?:19|20)\d\d"
 _DAY: Final = r"\d\d?(?:st|nd|rd|th)?"
 DAY_OF_MONTH: Final = r"the \d\d?(?:st|nd|rd|th)"
 _UNIT: Final = "minute|min|hour|hr|h|day|d|week|fortnight|month|quarter|year"
+DateT = TypeVar("DateT", bound=date)
 _MONTHS_IN: Final = {"month": 1, "quarter": 3, "year": 12}
 _HOURS_IN: Final = {"m": 1 / 60, "h": 1, "d": 24, "w": 168, "f": 336}
 _ORDINALS: Final = ("first", "second", "third", "fourth")
@@ -71,7 +72,8 @@ def _whole_day(day: datetime, days: int = 0) -> tuple[datetime, datetime]:
     return _midnight(day, days), _midnight(day, days + 1)
 
 
-def _add_months(moment: datetime, months: int) -> datetime:
+def add_months(moment: DateT, months: int) -> DateT:
+    """Return the same day in another month, or that month's last day if it is shorter."""
     year, month = divmod(moment.year * 12 + moment.month - 1 + months, 12)
     day = min(moment.day, monthrange(year, month + 1)[1])
     return moment.replace(year=year, month=month + 1, day=day)
@@ -85,8 +87,8 @@ def _calendar_unit(now: datetime, unit: str, back: int) -> tuple[datetime, datet
         start = _midnight(now, -now.weekday() - 7 * back)
         return start, _midnight(start, 7)
     size = _MONTHS_IN[unit]
-    start = _add_months(_midnight(now).replace(day=1), -((now.month - 1) % size) - size * back)
-    return start, _add_months(start, size)
+    start = add_months(_midnight(now).replace(day=1), -((now.month - 1) % size) - size * back)
+    return start, add_months(start, size)
 
 
 def start_of(moment: datetime, unit: str) -> datetime:
@@ -148,20 +150,20 @@ def _named_month(match: re.Match[str], now: datetime) -> tuple[datetime, datetim
     month = _month_number(match[2])
     implied = "last year" if match[1] == "last " and month == now.month else None
     start = _latest_date(now, month, 1, match[3] or implied)
-    return start, _add_months(start, 1)
+    return start, add_months(start, 1)
 
 
 @_period(rf"(?:q([1-4])|the ({'|'.join(_ORDINALS)}) quarter)(?: (?:of )?({_YEAR}))?")
 def _quarter(match: re.Match[str], now: datetime) -> tuple[datetime, datetime]:
     index = int(match[1]) - 1 if match[1] else _ORDINALS.index(match[2])
     start = _latest_date(now, 3 * index + 1, 1, match[3])
-    return start, _add_months(start, 3)
+    return start, add_months(start, 3)
 
 
 @_period(rf"({_YEAR})(?:-(\d\d))?")
 def _year_or_iso_month(match: re.Match[str], now: datetime) -> tuple[datetime, datetime]:
     start = datetime(int(match[1]), int(match[2] or 1), 1, tzinfo=now.tzinfo)
-    return start, _add_months(start, 1 if match[2] else 12)
+    return start, add_months(start, 1 if match[2] else 12)
 
 
 @_period(r"the (\d\d?)(?:st|nd|rd|th)(?! (?:percentile|attempt|try|run|[a-z]+est))")
@@ -187,7 +189,7 @@ def _rolling(match: re.Match[str], now: datetime) -> tuple[datetime, None]:
     if match[2] in _MONTHS_IN:
         if count % 1:
             raise ValueError("a fraction of a month has no fixed length")
-        return _add_months(now, -int(count) * _MONTHS_IN[match[2]]), None
+        return add_months(now, -int(count) * _MONTHS_IN[match[2]]), None
     back = timedelta(hours=count * _HOURS_IN[match[2][0]])
     return (now.astimezone(UTC) - back).astimezone(now.tzinfo), None
 
@@ -334,6 +336,6 @@ def parse_range(first: str, last: str, now: datetime) -> Span:
     if until is not None and until <= since:  # the end is still to come, as in "Monday to Friday"
         if re.fullmatch(WEEKDAY, last):
             _, until = parse_moment(last, since + timedelta(days=7))
-        elif re.search(MONTH, last) and (next_year := parse_moment(last, _add_months(now, 12))[1]):
-            until = next_year if next_year < _add_months(since, 6) else until
+        elif re.search(MONTH, last) and (next_year := parse_moment(last, add_months(now, 12))[1]):
+            until = next_year if next_year < add_months(since, 6) else until
     return Span(since, until)

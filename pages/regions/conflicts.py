@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from functools import partial
 from operator import itemgetter
@@ -19,6 +18,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_status
 from engine.core.english import counted
+from engine.model.expressions.expression import as_text
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -95,8 +95,8 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
             st.markdown("Both versions are now identical.")
         else:
             rows = {
-                "current": [_value(field["present"]) for field in conflict["fields"]],
-                edit: [_value(field["edit"]) for field in conflict["fields"]],
+                "current": [as_text(field["present"]) for field in conflict["fields"]],
+                edit: [as_text(field["edit"]) for field in conflict["fields"]],
             }
             st.dataframe(
                 pd.DataFrame(rows, index=[field["field"] for field in conflict["fields"]]),
@@ -136,10 +136,3 @@ def _button(
     )
     if done is not None:
         st.rerun()
-
-
-def _value(value: Any) -> str:
-    """Format a field's value for display."""
-    if value is None:
-        return ""
-    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)

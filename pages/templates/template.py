@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 import pandas as pd
@@ -12,6 +11,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.drafts import Draft, draft_of
 from app.console.page import Page
+from app.console.saving import format_detail
 from app.console.session import Console
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, fire_times, plain
@@ -122,7 +122,7 @@ def _preview(
         try:
             preview = console.client.templates.preview(*split_ref(ref), request)
         except ApiError as error:
-            errors = {detail["field"]: _format_detail(detail) for detail in error.details}
+            errors = {detail["field"]: format_detail(detail) for detail in error.details}
             other_errors = form.show_errors(errors, missing=pressed)
             missing = len(errors) - len(other_errors)
             if missing:
@@ -174,11 +174,6 @@ def _pretty(body: str) -> tuple[str, str | None]:
         return json.dumps(json.loads(body), indent=2, ensure_ascii=False), "json"
     except ValueError:
         return body, None
-
-
-def _format_detail(detail: Mapping[str, Any]) -> str:
-    hint = detail.get("hint")
-    return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])
 
 
 def _install(console: Console, ref: str, request: types.TemplateRequest, draft: Draft) -> None:

@@ -6,7 +6,6 @@ requests of foreign web pages and of other local users.
 
 from __future__ import annotations
 
-import ipaddress
 import re
 from collections.abc import Awaitable, Collection
 from dataclasses import replace
@@ -28,6 +27,7 @@ from app.feature import features
 from app.request_guard import exposure
 from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
+from engine.core.hosts import is_loopback_ip
 from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.caller import ANONYMOUS, Caller
 
@@ -161,13 +161,6 @@ def _claimed_actor(scope: Scope) -> str:
     """Return the user name that a local caller declares in the `X-Chronos-Actor` header."""
     client = scope.get("client")
     name = header_value(scope, b"x-chronos-actor")
-    if name and _ACTOR.fullmatch(name) and (client is None or _is_local(client[0])):
+    if name and _ACTOR.fullmatch(name) and (client is None or is_loopback_ip(client[0])):
         return name
     return ""
-
-
-def _is_local(name: str) -> bool:
-    try:
-        return ipaddress.ip_address(name).is_loopback
-    except ValueError:
-        return False

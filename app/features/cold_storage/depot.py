@@ -22,8 +22,8 @@ from msgspec import structs
 from app.features.backups.storage import Storage, StorageAccessError
 from engine.core.clock import DAY_US, SECOND_US, Clock
 from engine.core.errors import ChronosError, NotReady
+from engine.core.files import sha256_of
 from engine.core.ids import Instant
-from engine.history.export.manifest import sha256_of
 from engine.history.retention.cold_archive import (
     ARCHIVED_DAY_PREFIX,
     archive_moved_day,

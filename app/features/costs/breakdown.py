@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from analytics.cost.changes import JobCostChange, explain_cost_changes
 from analytics.cost.ledger import Ledger, ledger, total_of
 from analytics.cost.money import DOLLAR, MICRODOLLAR, NANODOLLAR, in_dollars, rounding_unit
-from analytics.cost.periods import Period, format_day, period_of
+from analytics.cost.periods import Period, period_of
 from analytics.cost.prices import Rate, price_versions, single_run_charge
 from app.features.costs.price_books import cloud_services
 from engine.core.clock import DAY_US, from_datetime, rfc3339
@@ -24,6 +24,7 @@ from engine.history.queries.costs import (
     versions_run_in,
 )
 from engine.history.readable import Readable
+from engine.model.calendar import iso_date
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds.rate import RateSpec
 from engine.model.kinds.team import TeamSpec
@@ -155,7 +156,7 @@ def summary(comparison: CostComparison, notice: str = "") -> CostSummary:
             if before.total
             else None,
             "days": [
-                {"date": format_day(day), "cost": cost}
+                {"date": iso_date(day), "cost": cost}
                 for day, cost in zip(
                     days, in_dollars([now.days[day] for day in days], unit), strict=True
                 )
@@ -223,7 +224,7 @@ def run_cost_report(source: CostSource, run: Document) -> ExecutionCost:
         if (usage.job_id, usage.version) == (run["job_id"], run["job_version"])
     ]
     prices_by_version, _, _ = price_versions(
-        ran, source.rates, cloud_services(), format_day(completed_us // DAY_US)
+        ran, source.rates, cloud_services(), iso_date(completed_us // DAY_US)
     )
     prices = [*prices_by_version.values()]
     charges = {key: single_run_charge(price) for key, price in prices_by_version.items()}

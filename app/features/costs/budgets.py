@@ -11,7 +11,7 @@ from analytics.charts.units import dollars
 from analytics.cost.ledger import Ledger, total_of
 from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
 from analytics.cost.outlook import Outlook, forecast_costs, outlook
-from analytics.cost.periods import Period, day_spans, format_day, period_of
+from analytics.cost.periods import Period, day_spans, period_of
 from app.features.costs.breakdown import (
     CURRENCY,
     CostSource,
@@ -25,6 +25,7 @@ from app.features.notifications.alerts import COST_KEY_PREFIX
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.english import counted
 from engine.core.ids import Instant
+from engine.model.calendar import iso_date
 from engine.model.jobs.job import Job
 from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
 from engine.model.resource import Resource
@@ -58,7 +59,7 @@ class BudgetStatus(NamedTuple):
     def exceeded_on(self) -> str | None:
         """The date on which the budget was or will be exceeded, if any."""
         day = self.outlook.exceeded_on
-        return None if day is None else format_day(day)
+        return None if day is None else iso_date(day)
 
     @property
     def state(self) -> str:

@@ -10,7 +10,6 @@ from typing import Final, NamedTuple
 from analytics.charts.units import dollars
 from analytics.cost.ledger import total_of
 from analytics.cost.money import in_dollars, rounding_unit
-from analytics.cost.periods import format_day
 from analytics.cost.prices import price_versions
 from app.features.costs.breakdown import CostSource
 from app.features.costs.budgets import COST_LOOKBACK_US
@@ -24,6 +23,7 @@ from engine.history.queries.costs import (
     sum_costs,
     versions_run_in,
 )
+from engine.model.calendar import iso_date
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
 
@@ -48,7 +48,7 @@ def planned_costs(
     if not source.rates or not existing:
         return [None] * len(changes)
     ran = [_as_usage(job) for job in (*existing, *(job_change.after for job_change in changes))]
-    prices, _, _ = price_versions(ran, source.rates, cloud_services(), format_day(now // DAY_US))
+    prices, _, _ = price_versions(ran, source.rates, cloud_services(), iso_date(now // DAY_US))
 
     @cache
     def usage(step_ms: int, least_ms: int) -> dict[JobId, CostSums]:

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 
 from analytics.cost.ledger import Ledger, total_of
 from analytics.cost.money import in_dollars, rounding_unit
-from analytics.cost.periods import format_day
 from analytics.cost.prices import memory_of, price_versions, with_memory
 from analytics.cost.savings import (
     MemoryUsage,
@@ -30,6 +29,7 @@ from engine.history.queries.costs import CostSums
 from engine.history.queries.history import Queries
 from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
+from engine.model.calendar import iso_date
 
 if TYPE_CHECKING:
     from app.features.costs.schemas import Saving as SavingShape
@@ -124,7 +124,7 @@ def _oversized_containers(
         ran, before = past.ran[key], past.prices[key].charge.per_ms
         less = ran._replace(dispatch=with_memory(ran.dispatch, enough))
         prices, _, _ = price_versions(
-            [less], source.rates, cloud_services(), format_day(past.until // DAY_US)
+            [less], source.rates, cloud_services(), iso_date(past.until // DAY_US)
         )
         compute = past.jobs[key].compute
         after = prices[key].charge.per_ms if key in prices else before

@@ -10,16 +10,14 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import confirm_read, instant, services_of
+from app.api.deps import check_zone, confirm_read, instant, services_of
 from app.api.envelope import errors
 from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Calendar
 from engine.core.clock import to_datetime
-from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.calendar import CalendarScope
-from engine.timing.zones import find_zone
 
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["views"], dependencies=[Depends(confirm_read)]
@@ -47,11 +45,7 @@ async def read_year(
 ) -> Reply[Calendar]:
     """Count a year's runs by day and by hour of the week, in a given time zone."""
     services = services_of(request)
-    try:
-        find_zone(zone)
-    except InvalidDocument as error:
-        problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
-        raise InvalidDocument(problems) from None
+    check_zone(zone)
     now: datetime = to_datetime(services.clock.now_us()).astimezone(ZoneInfo(zone))
     selection = CalendarScope(
         year=year or now.year,

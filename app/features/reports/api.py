@@ -15,6 +15,7 @@ from app.api.deps import (
     Cursor,
     Limit,
     Offset,
+    check_zone,
     confirm_read,
     instant,
     parse_tag_filters,
@@ -41,12 +42,10 @@ from app.node.services import Services
 from app.node.worker_tasks import RenderedReport
 from engine.core import limits
 from engine.core.clock import SECOND_US, WEEK_US, rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written
 from engine.history.retention.window import window_notice
 from engine.model.jobs.job import PREVIOUS_PERIODS, Document
-from engine.timing.zones import find_zone
 
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["reports"], dependencies=[Depends(confirm_read)]
@@ -151,7 +150,7 @@ async def write_report(
             f"{slo:g} is not a fraction between 0 and 1",
             "use a value above 0 and below 1, such as 0.99",
         )
-    _check_zone(zone)
+    check_zone(zone)
     if period and (since or until or period not in PREVIOUS_PERIODS):
         hint = f"use one of {', '.join(PREVIOUS_PERIODS)}, without from and to"
         raise invalid("period", "is unknown, or is combined with from or to", hint)
@@ -266,11 +265,3 @@ def _check_format(form: str) -> None:
 
 def _whole_second(at_us: Instant) -> Instant:
     return at_us - at_us % SECOND_US
-
-
-def _check_zone(zone: str) -> None:
-    try:
-        find_zone(zone)
-    except InvalidDocument as error:
-        problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
-        raise InvalidDocument(problems) from None

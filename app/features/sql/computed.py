@@ -67,9 +67,9 @@ def _costs(
     if not services.context.view.resources("rate"):
         return
     from analytics.cost.money import DOLLAR
-    from analytics.cost.periods import format_day
     from app.features.costs.breakdown import costs_between
     from app.features.costs.inputs import cost_source
+    from engine.model.calendar import iso_date
 
     until_us = min(until_us, services.clock.now_us())
     ledger = costs_between(cost_source(services), since_us, until_us, zone, by_job_and_day=True)
@@ -87,7 +87,7 @@ def _costs(
     totals |= {(day, "", "", ""): Counter(cost=cost) for day, cost in idle.items() if cost > 0}
     for (day, *job_key), total in sorted(totals.items()):
         yield {
-            "day": format_day(day),
+            "day": iso_date(day),
             **_job(*job_key),
             "runs": total["runs"],
             "busy_ms": total["busy_ms"],

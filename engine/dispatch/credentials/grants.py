@@ -91,7 +91,7 @@ def _oauth2(server: Connection, send: Send) -> Token:
     secret = {"client_id": server.username, "client_secret": server.password}
     for call in (*basic_calls, TokenRequest(server.token_url, form | secret)):
         status, body = send(call)
-        if status not in (400, 401) or _json_object(body).get("error") not in _CLIENT_AUTH_ERRORS:
+        if status not in (400, 401) or json_object(body).get("error") not in _CLIENT_AUTH_ERRORS:
             break
     return _parse_token_response(server.token_url, status, body)
 
@@ -153,7 +153,7 @@ def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tu
     """Return a Google service account's token URL and the signed JWT to present there."""
     import jwt
 
-    if _json_object(key_file.encode()).get("type") == "external_account":
+    if json_object(key_file.encode()).get("type") == "external_account":
         raise NoToken(
             "an external_account file cannot be a password, because it names files and programs "
             "on the node; set GOOGLE_APPLICATION_CREDENTIALS there and use the node's identity"
@@ -206,7 +206,8 @@ def _nonempty_fields(server: Connection, *fields: str) -> dict[str, str]:
     return {field: value for field in fields if (value := getattr(server, field))}
 
 
-def _json_object(body: bytes) -> dict[str, Any]:
+def json_object(body: bytes) -> dict[str, Any]:
+    """Decode a JSON object, or return an empty dictionary if the body is not one."""
     try:
         document = msgspec.json.decode(body)
     except msgspec.DecodeError:
@@ -216,7 +217,7 @@ def _json_object(body: bytes) -> dict[str, Any]:
 
 def _parse_token_response(url: str, status: int, body: bytes) -> Token:
     """Extract the access token or identity token from a token server's response."""
-    document = _json_object(body)
+    document = json_object(body)
     token = document.get("access_token") or document.get("id_token")
     if 200 <= status < 300 and isinstance(token, str) and token.isprintable():
         return Token(token, _seconds(document.get("expires_in")))

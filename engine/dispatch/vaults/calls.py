@@ -7,11 +7,10 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-import msgspec
-
 from engine.core.clock import SECOND_US, Clock, SystemClock
 from engine.core.errors import ChronosError
 from engine.core.lazy_imports import httpx
+from engine.dispatch.credentials.grants import json_object
 from engine.dispatch.egress import Route
 from engine.dispatch.http.response_headers import parse_response_metadata, retry_after_wait_us
 from engine.model.connection import Connection
@@ -53,11 +52,7 @@ class StoreResponse(NamedTuple):
     @property
     def body(self) -> dict[str, Any]:
         """The response body as a JSON object, or an empty dictionary if it is not one."""
-        try:
-            document = msgspec.json.decode(self.content)
-        except msgspec.DecodeError:
-            return {}
-        return document if isinstance(document, dict) else {}
+        return json_object(self.content)
 
     @property
     def reason(self) -> str:

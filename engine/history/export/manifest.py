@@ -6,7 +6,6 @@ written that day again. It is stored beside the export, so it outlives the loss 
 
 from __future__ import annotations
 
-import hashlib
 import time
 from collections.abc import Iterable
 from pathlib import Path
@@ -15,7 +14,7 @@ from typing import Final
 import msgspec
 
 from engine.core.errors import NotReady
-from engine.core.files import write_atomically
+from engine.core.files import sha256_of, write_atomically
 from engine.core.value import Record
 from engine.history.export.segments import Segment, paths_on_disk, segment_of, split_superseded
 
@@ -70,12 +69,6 @@ class ExportedFile(StoredFile, frozen=True):
             return stat.st_size == self.size and (is_untouched or sha256_of(path) == self.sha256)
         except OSError:
             return False
-
-
-def sha256_of(path: Path) -> str:
-    """Return the SHA-256 digest of a file, in hexadecimal."""
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def manifest_path(export_dir: Path, table: str) -> Path:

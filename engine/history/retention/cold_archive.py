@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Final
 
 import duckdb
 
+from engine.core.files import sha256_of
 from engine.core.ids import Instant
 from engine.history.export.files import mark_for_rewrite
-from engine.history.export.manifest import sha256_of
 from engine.history.export.segments import segment_path
 from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.expiry import bind_condition, held_runs

@@ -23,10 +23,10 @@ import msgspec
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import ChronosError, CorruptData, NotReady
-from engine.core.files import atomic_path, write_atomically
+from engine.core.files import atomic_path, sha256_of, write_atomically
 from engine.core.ids import Instant
 from engine.core.value import Record
-from engine.history.export.manifest import StoredFile, sha256_of
+from engine.history.export.manifest import StoredFile
 from engine.history.retention.query_days import create_placeholder
 from engine.history.storage.schema import ATTEMPTS, Table
 

@@ -159,7 +159,7 @@ def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str
     slash that does not separate segments.
     """
     written = []
-    for position, piece in enumerate(_split_at_placeholders(text)):
+    for position, piece in enumerate(PLACEHOLDER.split(text)):
         if position % 2 == 0 or piece not in values:
             written.append(f"{{{{ {piece} }}}}" if position % 2 else piece)
             continue
@@ -170,11 +170,6 @@ def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str
         else:
             written.append(quote(str(value), safe="" if "?" in so_far else "/%"))
     return "".join(written)
-
-
-def _split_at_placeholders(text: str) -> list[str]:
-    """Split a string into alternating literal text and placeholder names."""
-    return PLACEHOLDER.split(text)
 
 
 def _is_url(template: Template, name: str) -> bool:
@@ -229,7 +224,7 @@ def _recovered_values(
 def _match_placeholders(
     written: str, live: str, decode: Callable[[str], str]
 ) -> Iterator[tuple[str, str]]:
-    pieces = _split_at_placeholders(
+    pieces = PLACEHOLDER.split(
         written.strip() if PLACEHOLDER.fullmatch(written.strip()) else written
     )
     names = pieces[1::2]

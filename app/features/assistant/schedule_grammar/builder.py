@@ -10,11 +10,7 @@ from zoneinfo import ZoneInfo
 from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
 from app.features.assistant.schedule_grammar.clarifications import apply_clarifications
 from app.features.assistant.schedule_grammar.clauses import Clause
-from app.features.assistant.schedule_grammar.dates import (
-    add_months,
-    resolve_date,
-    resolve_upcoming_date,
-)
+from app.features.assistant.schedule_grammar.dates import resolve_date, resolve_upcoming_date
 from app.features.assistant.schedule_grammar.negation import apply_negations
 from app.features.assistant.schedule_grammar.one_time import is_one_time, one_time_schedule
 from app.features.assistant.schedule_grammar.patterns import TO
@@ -37,6 +33,7 @@ from app.features.assistant.schedule_grammar.terms import (
     Zone,
 )
 from engine.timing.parse import REBOOT
+from engine.timing.time_ranges import add_months
 
 
 def build_schedule(terms: Sequence[Term], now: datetime) -> ParsedSchedule:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from calendar import monthrange
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import date, timedelta
@@ -32,6 +31,7 @@ from app.features.assistant.schedule_grammar.terms import (
     Term,
 )
 from engine.timing.fields import MONTH_WORDS
+from engine.timing.time_ranges import add_months
 
 RULES: Final = Rules()
 _YEAR: Final = r"2\d{3}(?!:)"
@@ -174,12 +174,6 @@ def resolve_upcoming_date(text: str, today: date) -> date:
             example=f"on {day} at 9am",
         )
     return day
-
-
-def add_months(day: date, count: int) -> date:
-    """Return the same day in a later month, or that month's last day if it is shorter."""
-    year, month = divmod(day.year * 12 + day.month - 1 + count, 12)
-    return date(year, month + 1, min(day.day, monthrange(year, month + 1)[1]))
 
 
 def _period_boundary(text: str, year: int, month: int, today: date) -> date:
