@@ -174,6 +174,11 @@ class Console:
         """Discard an action's idempotency key, so that the next click is a new request."""
         st.session_state.pop(_INTENT + key, None)
 
+    def submit(self, name: str, action: Callable[[str], object], success: str = "") -> None:
+        """Perform a write like `carry_out`, and rerun the page if it succeeded."""
+        if self.carry_out(name, action, success) is not None:
+            st.rerun()
+
     def carry_out(self, name: str, action: Callable[[str], T], success: str = "") -> T | None:
         """Perform a write with the idempotency key of the action `name`.
 

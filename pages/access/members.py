@@ -177,5 +177,4 @@ def _remove(console: Console, name: str, teams: list[types.Team]) -> None:
 def _apply_change(
     console: Console, intent: str, change: Callable[..., object], message: str
 ) -> None:
-    if console.carry_out(intent, lambda key: change(idempotency_key=key), message) is not None:
-        st.rerun()
+    console.submit(intent, lambda key: change(idempotency_key=key), message)

@@ -424,15 +424,13 @@ def _action_buttons(console: Console, finding: types.Finding, note: str) -> None
 
 
 def _change_state(console: Console, identity: str, action: Change, note: str) -> None:
-    done = console.carry_out(
+    console.submit(
         f"{action}_{identity}_{note}",
         lambda key: console.client.findings.update_status(
             identity, action, note=note, idempotency_key=key
         ),
         ACTIONS[action][1].capitalize(),
     )
-    if done is not None:
-        st.rerun()
 
 
 def _job(console: Console, identity: str) -> None:

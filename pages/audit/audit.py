@@ -273,9 +273,7 @@ def _lift_button(console: Console, hold: types.Hold) -> None:
 
     def lift() -> None:
         act = partial(console.client.holds.delete, name)
-        done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
-        if done is not None:
-            st.rerun()
+        console.submit(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
 
     effect = (
         f"The data held by **{plain(name)}** will expire under the normal retention rules again."

@@ -87,13 +87,11 @@ def _describe_schedule(spec: types.Backup) -> str:
 
 
 def _back_up(console: Console, name: str) -> None:
-    done = console.carry_out(
+    console.submit(
         f"backup_{name}",
         lambda key: console.client.backups.run(name, idempotency_key=key),
         "A full snapshot is being taken and verified",
     )
-    if done is not None:
-        st.rerun()
 
 
 @st.fragment(run_every="2s", key="first_backup")

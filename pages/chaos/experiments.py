@@ -204,6 +204,4 @@ def _stop_button(console: Console, name: str, label: str, act: Callable[[str], o
 
 
 def _carry_out(console: Console, name: str, label: str, act: Callable[[str], object]) -> None:
-    done = console.carry_out(f"{label}_{name}", act, "Request sent to the leader")
-    if done is not None:
-        st.rerun()
+    console.submit(f"{label}_{name}", act, "Request sent to the leader")

@@ -57,12 +57,10 @@ def compare_bill(console: Console) -> None:
             type="primary",
             key=subject_key("bill_use", rate, discount),
         ):
-            saved = console.carry_out(
+            console.submit(
                 f"calibrate_{rate}_{discount}",
                 lambda key: console.client.rates.patch(
                     rate, {"discount": discount}, idempotency_key=key
                 ),
                 "The price now matches the bill",
             )
-            if saved is not None:
-                st.rerun()

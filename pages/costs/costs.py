@@ -138,13 +138,11 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
             "memory": memory,
         }
         if st.button("Use these prices", type="primary", icon=":material/check:"):
-            saved = console.carry_out(
+            console.submit(
                 "first_rate",
                 lambda key: create_or_replace(console.client, "rates", rate, idempotency_key=key),
                 "Prices saved",
             )
-            if saved is not None:
-                st.rerun()
         st.caption("To set your own prices, or prices for particular jobs, choose **New price**.")
 
 

@@ -184,13 +184,11 @@ def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
 
 
 def _cancel(console: Console, identity: str) -> None:
-    cancelled = console.carry_out(
+    console.submit(
         f"cancel_{identity}",
         lambda key: console.client.executions.cancel(identity, idempotency_key=key),
         "Run cancelled",
     )
-    if cancelled is not None:
-        st.rerun()
 
 
 def _outcome(console: Console, execution: types.ExecutionDetail, work: types.Work | None) -> None:

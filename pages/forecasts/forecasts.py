@@ -107,13 +107,11 @@ def _is_in_namespace(model: types.ModelCard, namespace: str) -> bool:
 
 
 def _train(console: Console, job: str | None) -> None:
-    done = console.carry_out(
+    console.submit(
         f"train_{job}",
         lambda key: console.client.models.train({"job": job or None}, idempotency_key=key),
         "Training requested",
     )
-    if done is not None:
-        st.rerun()
 
 
 def _load(console: Console) -> None:

@@ -87,15 +87,13 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
     name = status["repository"]
 
     def sync(agreed: str = "") -> None:
-        done = console.carry_out(
+        console.submit(
             f"sync_{name}_{agreed}",
             lambda key: console.client.repositories.sync(
                 name, {"agreed": agreed}, idempotency_key=key
             ),
             "Sync requested",
         )
-        if done is not None:
-            st.rerun()
 
     with card(plain(name), "", key="repository"):
         if status["fault"]:

@@ -114,13 +114,11 @@ def _action_buttons(console: Console, job_id: str, canary: types.Canary, key: st
     if not clicked:
         return
     act, _, message = actions[clicked[0]]
-    done = console.carry_out(
+    console.submit(
         f"canary_{job_id}_{version}_{step}_{clicked[0]}_{reason}",
         lambda request: act(job_id, {"reason": reason}, idempotency_key=request),
         message,
     )
-    if done is not None:
-        st.rerun()
 
 
 def _interval(estimate: types.Interval | None, times: int, unit: str) -> str:
@@ -173,10 +171,8 @@ def canary_form(console: Console, job: types.Job) -> None:
         "after_runs": runs,
         "roll_back": rolls_back,
     }
-    begun = console.carry_out(
+    console.submit(
         f"canary_{job['id']}_{job['version']}_{json.dumps(request)}",
         lambda key: console.client.jobs.start_canary(job["id"], request, idempotency_key=key),
         "The canary rollout starts at the next scheduled time",
     )
-    if begun is not None:
-        st.rerun()

@@ -223,13 +223,11 @@ def _versions(console: Console, job: types.Job) -> None:
     )
     if not number:
         return
-    rolled = console.carry_out(
+    console.submit(
         f"rollback_{job['id']}_{job['version']}_{number}",
         lambda key: console.client.jobs.roll_back(job["id"], number, idempotency_key=key),
         f"Rolled back to version {number}",
     )
-    if rolled is not None:
-        st.rerun()
 
 
 def _version_lines(config: Mapping[str, Any]) -> list[str]:

@@ -31,10 +31,8 @@ def review_notice(console: Console, job: types.Job | types.Workflow) -> None:
         key=subject_key("approve_job", job["id"], version),
     ):
         approve = console.client.jobs.approve
-        approved = console.carry_out(
+        console.submit(
             f"approve_{job['id']}",
             lambda key: approve(job["id"], if_match=version, idempotency_key=key),
             f"Approved version {version} of {plain(job['name'])}",
         )
-        if approved is not None:
-            st.rerun()

@@ -339,10 +339,8 @@ def _request(console: Console, policies: list[str]) -> None:
 
 def _approval(console: Console, name: str, button_key: str) -> None:
     if st.button("Approve", icon=":material/how_to_reg:", key=button_key):
-        done = console.carry_out(
+        console.submit(
             f"approve_{name}",
             lambda key: console.client.exceptions.approve(name, idempotency_key=key),
             "Approved",
         )
-        if done is not None:
-            st.rerun()

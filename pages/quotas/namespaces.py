@@ -293,13 +293,11 @@ def _semaphore_form(console: Console) -> None:
 
 def _delete_button(console: Console, plural: str, name: str, button_key: str) -> None:
     def delete() -> None:
-        done = console.carry_out(
+        console.submit(
             f"delete_{plural}_{name}",
             lambda key: console.client.request("DELETE", f"/api/v1/{plural}/{name}", key=key),
             "Deleted",
         )
-        if done is not None:
-            st.rerun()
 
     effect = f"**{plain(name)}** will be deleted. This is refused if a job still uses it."
     confirm_button("Delete", button_key, effect, delete, ":material/delete:")

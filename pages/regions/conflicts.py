@@ -131,8 +131,6 @@ def _button(
     ):
         return
     act = partial(console.client.regions.decide_conflict, {"conflict": name, "take": take})
-    done = console.carry_out(
+    console.submit(
         f"{take}_{name}", lambda key: act(idempotency_key=key), "Conflict resolved for all regions"
     )
-    if done is not None:
-        st.rerun()

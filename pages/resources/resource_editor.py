@@ -320,10 +320,8 @@ def _versions(console: Console, kind: types.ResourceKind, stored: Json) -> None:
     )
     if not number:
         return
-    done = console.carry_out(
+    console.submit(
         f"rollback_{id_of(stored)}_{stored['version']}_{number}",
         lambda key: console.client.request("POST", f"{path}/rollback/{number}", key=key),
         f"Rolled back to version {number}. Secrets are unchanged",
     )
-    if done is not None:
-        st.rerun()

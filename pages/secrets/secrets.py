@@ -159,13 +159,11 @@ def _inline_secrets(console: Console) -> None:
         )
 
         def move() -> None:
-            done = console.carry_out(
+            console.submit(
                 f"move_secrets_{len(inline)}",
                 lambda key: console.client.secrets.move({}, idempotency_key=key),
                 "Moved",
             )
-            if done is not None:
-                st.rerun()
 
         effect = "Each of these jobs gets a new version that refers to its secrets by name."
         confirm_button(

@@ -174,10 +174,8 @@ def _delete_dialog(console: Console, name: str, version: int) -> None:
         f"The query **{plain(name)}** will be deleted for all users. The history is not affected."
     )
     if st.button("Delete", type="primary", key="delete_it"):
-        deleted = console.carry_out(
+        console.submit(
             "delete_query",
             lambda key: console.client.queries.delete(name, if_match=version, idempotency_key=key),
             f"{plain(name)} deleted",
         )
-        if deleted is not None:
-            st.rerun()

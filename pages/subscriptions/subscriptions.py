@@ -121,15 +121,13 @@ def _table(console: Console, lost: list[types.AbandonedEvent]) -> None:
 
 def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> None:
     def send(since: str) -> None:
-        done = console.carry_out(
+        console.submit(
             f"resend_{name}_{since}",
             lambda key: console.client.subscriptions.resend_events(
                 name, {"since": since}, idempotency_key=key
             ),
             "The events are being sent again",
         )
-        if done is not None:
-            st.rerun()
 
     if status["again"]:
         st.caption("A resend is in progress.")

@@ -136,10 +136,8 @@ def _switch(console: Console, target: str) -> None:
 def _carry_out(
     console: Console, action: Literal["open", "close"], document: types.SwitchRequest
 ) -> None:
-    done = console.carry_out(
+    console.submit(
         f"{action}_{sorted(document.items())}",
         lambda key: console.client.targets.switch(action, document, idempotency_key=key),
         "Calls are blocked" if action == "open" else "Calls are allowed",
     )
-    if done is not None:
-        st.rerun()

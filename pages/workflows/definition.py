@@ -52,13 +52,11 @@ def workflow_versions(console: Console, workflow: types.Workflow) -> None:
     )
     if not number:
         return
-    rolled_back = console.carry_out(
+    console.submit(
         f"rollback_{identity}_{workflow['version']}_{number}",
         lambda key: console.client.jobs.roll_back(identity, number, idempotency_key=key),
         f"Rolled back to version {number}",
     )
-    if rolled_back is not None:
-        st.rerun()
 
 
 def _version_lines(job: Mapping[str, Any]) -> list[str]:

@@ -279,5 +279,4 @@ def _is_resumable_once_ended(run: types.WorkflowRun) -> bool:
 
 
 def _submit(console: Console, name: str, action: Callable[[str], types.WorkflowRun]) -> None:
-    if console.carry_out(name, action, "Done") is not None:
-        st.rerun()
+    console.submit(name, action, "Done")

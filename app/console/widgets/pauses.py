@@ -61,25 +61,21 @@ def describe_pause_scope(pause: Mapping[str, Any]) -> str:
 
 def end_pause(console: Console, pause: Mapping[str, Any]) -> None:
     """End an active pause or cancel a planned one. Show the error if that fails."""
-    done = console.carry_out(
+    console.submit(
         f"resume_{pause['id']}",
         lambda key: console.client.pauses.end(pause["id"], idempotency_key=key),
         "Resumed" if pause["state"] == "active" else "Cancelled",
     )
-    if done is not None:
-        st.rerun()
 
 
 def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
     """Create a pause and confirm it to the user. Show the error if that fails."""
     request = cast("types.PauseRequest", document)
-    created = console.carry_out(
+    console.submit(
         f"pause_{sorted(document.items())}",
         lambda key: console.client.pauses.create(request, idempotency_key=key),
         "Paused",
     )
-    if created is not None:
-        st.rerun()
 
 
 def length_and_note(name: str, zone: str) -> dict[str, str] | None:

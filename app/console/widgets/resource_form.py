@@ -296,15 +296,13 @@ def delete_button(console: Console, kind: str, resource: Mapping[str, Any], effe
     ref = ref_of(resource)
 
     def delete() -> None:
-        deleted = console.carry_out(
+        console.submit(
             f"delete_{kind}_{ref}",
             lambda key: console.client.request(
                 "DELETE", f"/api/v1/{KINDS[kind].plural}/{ref}", key=key
             ),
             f"Deleted {plain(ref)}",
         )
-        if deleted is not None:
-            st.rerun()
 
     confirm_button("Delete", resource_key("delete", resource), effect, delete, ":material/delete:")
 
