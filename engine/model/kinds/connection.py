@@ -5,7 +5,14 @@ from __future__ import annotations
 import re
 from typing import Annotated, Final, Literal, Self, TypeAlias
 
-from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
+from pydantic import (
+    AfterValidator,
+    Field,
+    SecretStr,
+    ValidationInfo,
+    field_validator,
+    model_validator,
+)
 
 from engine.core import limits
 from engine.core.errors import Problem
@@ -48,6 +55,21 @@ _REPLACED_BY_NODE_IDENTITY: Final = {
 }
 
 Pem = Annotated[str, Field(max_length=limits.CERTIFICATE.maximum), AfterValidator(_is_pem)]
+
+
+def check_reference(text: str, about: ValidationInfo) -> str:
+    """Validate a field that is empty, or names a resource as NAME or NAMESPACE/NAME."""
+    if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
+        reason = f"{text[:40]!r} is not a valid {about.field_name} name"
+        raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
+    return text
+
+
+def check_no_credentials(url: str) -> str:
+    """Reject a URL with credentials, which belong in a connection."""
+    if redacted_url(url) != url:
+        raise ValueError("contains credentials; put them in a connection instead")
+    return url
 
 
 def _is_connection(text: str) -> str:

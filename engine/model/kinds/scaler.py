@@ -9,10 +9,10 @@ from pydantic import Field, ValidationInfo, field_validator, model_validator
 from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.model.connected import ConnectionMixin
-from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
-from engine.model.kinds import NAME, Spec, kind
+from engine.model.kinds import Spec, kind
+from engine.model.kinds.connection import check_no_credentials, check_reference
 from engine.model.validation.checked import Description, Duration, reference_schema
 
 EVERYWHERE: Final = "*"
@@ -159,6 +159,9 @@ class ScalerSpec(ConnectionMixin, Spec):
     ] = True
     description: Description = ""
 
+    _check_references = field_validator("connection")(check_reference)
+    _check_url = field_validator("url")(check_no_credentials)
+
     @field_validator(*BOUNDS)
     @classmethod
     def _is_bounded(cls, text: str, about: ValidationInfo) -> str:
@@ -166,22 +169,6 @@ class ScalerSpec(ConnectionMixin, Spec):
         if parse_duration(text or "0s") > parse_duration(longest):
             raise ValueError(f"is longer than {longest}")
         return text
-
-    @field_validator("connection")
-    @classmethod
-    def _is_name(cls, text: str) -> str:
-        if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            raise ValueError(
-                f"{text[:40]!r} is not a valid connection name; write NAME, or NAMESPACE/NAME"
-            )
-        return text
-
-    @field_validator("url")
-    @classmethod
-    def _has_no_credentials(cls, url: str) -> str:
-        if redacted_url(url) != url:
-            raise ValueError("contains credentials; put them in a connection instead")
-        return url
 
     @model_validator(mode="after")
     def _check_limits(self) -> Self:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Annotated, Final, Self
 
-from pydantic import Field, SecretStr, ValidationInfo, field_validator, model_validator
+from pydantic import Field, SecretStr, field_validator, model_validator
 
 from engine.core import limits
 from engine.model.connected import ConnectionMixin
-from engine.model.credentials.redaction import redacted_url
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, matches_event_type
-from engine.model.kinds import NAME, Spec, kind
+from engine.model.kinds import Spec, kind
+from engine.model.kinds.connection import check_no_credentials, check_reference
 from engine.model.validation.checked import Description, Expression, reference_schema
 
 EVERYWHERE: Final = "*"
@@ -122,20 +122,8 @@ class SubscriptionSpec(ConnectionMixin, Spec):
     ] = True
     description: Description = ""
 
-    @field_validator("connection")
-    @classmethod
-    def _is_name(cls, text: str, about: ValidationInfo) -> str:
-        if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            reason = f"{text[:40]!r} is not a valid {about.field_name} name"
-            raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
-        return text
-
-    @field_validator("url")
-    @classmethod
-    def _has_no_credentials(cls, url: str) -> str:
-        if redacted_url(url) != url:
-            raise ValueError("contains credentials; put them in a connection instead")
-        return url
+    _check_references = field_validator("connection")(check_reference)
+    _check_url = field_validator("url")(check_no_credentials)
 
     @model_validator(mode="after")
     def _check_destination(self) -> Self:

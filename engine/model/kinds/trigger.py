@@ -7,7 +7,6 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import (
     Field,
     SecretStr,
-    ValidationInfo,
     field_validator,
     model_validator,
 )
@@ -20,7 +19,8 @@ from engine.model.connected import ConnectionMixin
 from engine.model.events.event import CLUSTER_EVENT_PREFIX
 from engine.model.events.event_batch import Intake
 from engine.model.events.hooks import SenderName
-from engine.model.kinds import NAME, Spec, kind
+from engine.model.kinds import Spec, kind
+from engine.model.kinds.connection import check_reference
 from engine.model.kinds.rule import is_within, span_of
 from engine.model.validation.checked import (
     Description,
@@ -208,13 +208,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     enabled: Annotated[bool, Field(description="Whether the trigger accepts events.")] = True
     description: Description = ""
 
-    @field_validator("job", "connection")
-    @classmethod
-    def _is_name(cls, text: str, about: ValidationInfo) -> str:
-        if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            reason = f"{text[:40]!r} is not a valid {about.field_name} name"
-            raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
-        return text
+    _check_references = field_validator("job", "connection")(check_reference)
 
     @field_validator("debounce", "within", "throttle", "settle")
     @classmethod
