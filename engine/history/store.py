@@ -535,11 +535,6 @@ class History:
         _log.critical("%s: the history is no longer usable: %s", self._node, error)
         self.on_over()
 
-    def content_hash(self, upto: int) -> str:
-        """Return a digest of all rows up to entry `upto`, equal on nodes with the same log."""
-        with self.cursor() as cursor:
-            return transfer.content_hash(cursor, upto)
-
     # ---- current jobs ----------------------------------------------------------------------------
 
     def set_jobs_source(self, source: JobsSource) -> None:

@@ -15,6 +15,7 @@ import pytest
 from engine.core.clock import SystemClock
 from engine.history.store import History
 from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_for
+from tests.kit.history_hash import content_hash
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -156,6 +157,6 @@ def digest(node: Node, upto: int) -> str:
     history.start()
     try:
         assert history.watermark >= upto
-        return history.content_hash(upto)
+        return content_hash(history, upto)
     finally:
         history.stop()

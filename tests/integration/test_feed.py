@@ -16,6 +16,7 @@ from engine.history.store import History
 from engine.raft.replica import Replica
 from tests.engine.history.events import story
 from tests.kit.cluster import wait_for
+from tests.kit.history_hash import content_hash
 from tests.kit.lazy_history import migrated
 
 PIECE = 3
@@ -86,7 +87,7 @@ def test_a_gap_is_filled_in_chunks_despite_failures(
         feed.on_committed(entry)  # buffered until the gap is filled
     wait_for(lambda: not feed.is_filling_gap)
     assert behind.wait_for(12, 120)
-    assert behind.content_hash(12) == source.content_hash(12)
+    assert content_hash(behind, 12) == content_hash(source, 12)
     assert len(set(peer.asked)) > 1
     assert peer.asked == sorted(peer.asked), "it goes on where it stood"
     peer.close()
@@ -106,7 +107,7 @@ def test_a_gap_that_grows_during_filling_is_filled_to_its_new_end(
     for entry in story()[10:]:
         feed.on_committed(entry)
     assert behind.wait_for(12, 120)
-    assert behind.content_hash(12) == source.content_hash(12)
+    assert content_hash(behind, 12) == content_hash(source, 12)
     peer.close()
 
 

@@ -21,6 +21,7 @@ from engine.history.store import History
 from engine.state.messages.executions import AttemptEnded
 from tests.engine.history.events import begun, committed, ended, story
 from tests.integration import history_child
+from tests.kit.history_hash import content_hash
 from tests.kit.lazy_history import migrated
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -62,14 +63,14 @@ def test_an_entry_at_or_below_the_watermark_is_skipped(open_history: Open) -> No
         for entry in story():
             history.project(entry)
     assert history.wait_for(12, 120)
-    before = history.content_hash(12)
+    before = content_hash(history, 12)
     history.stop()
     history.start()
     assert history.watermark == 12
     for entry in story():
         history.project(entry)
     assert history.rows == 35
-    assert history.content_hash(12) == before
+    assert content_hash(history, 12) == before
 
 
 def test_a_commit_that_raises_after_succeeding_is_not_repeated(
@@ -102,7 +103,7 @@ def test_a_commit_that_raises_after_succeeding_is_not_repeated(
             history.project(entry)
         assert history.wait_for(12, 120)
     assert failed
-    assert failing.content_hash(12) == healthy.content_hash(12)
+    assert content_hash(failing, 12) == content_hash(healthy, 12)
     assert (failing.rows, failing.lag, failing.write_error) == (healthy.rows, 0, "")
 
 
@@ -114,8 +115,8 @@ def test_rows_do_not_depend_on_how_entries_are_batched(open_history: Open) -> No
         assert one_by_one.wait_for(entry.index, 120)
     assert at_once.wait_for(12, 120)
     for upto in (3, 6, 12):
-        assert at_once.content_hash(upto) == one_by_one.content_hash(upto)
-    assert at_once.content_hash(3) != at_once.content_hash(6)
+        assert content_hash(at_once, upto) == content_hash(one_by_one, upto)
+    assert content_hash(at_once, 3) != content_hash(at_once, 6)
 
 
 def test_empty_entries_move_the_watermark(open_history: Open) -> None:
@@ -143,10 +144,10 @@ def test_an_exported_range_is_imported_row_for_row(open_history: Open) -> None:
     assert source.wait_for(12, 120)
     target.import_range(source.export_range(0, 6))
     assert target.watermark == 6
-    assert target.content_hash(6) == source.content_hash(6)
+    assert content_hash(target, 6) == content_hash(source, 6)
     target.import_range(source.export_range(3, 12))  # overlaps existing rows
     target.import_range(source.export_range(3, 12))  # duplicate import
-    assert target.content_hash(12) == source.content_hash(12)
+    assert content_hash(target, 12) == content_hash(source, 12)
     assert target.rows == source.rows
     target.stop()
     target.start()
@@ -165,7 +166,7 @@ def test_a_long_range_is_split_only_between_entries(open_history: Open) -> None:
         ends.append(target.watermark)
     assert len(ends) > 4
     assert ends == sorted(set(ends))
-    assert target.content_hash(12) == source.content_hash(12)
+    assert content_hash(target, 12) == content_hash(source, 12)
 
 
 def test_a_range_imported_during_a_write_does_not_duplicate_rows(
@@ -193,7 +194,7 @@ def test_a_range_imported_during_a_write_does_not_duplicate_rows(
     assert target.wait_for(12, 120)
     takers[0].join()
     assert target.rows == source.rows
-    assert target.content_hash(12) == source.content_hash(12)
+    assert content_hash(target, 12) == content_hash(source, 12)
 
 
 def test_a_damaged_or_gapped_range_is_refused_and_changes_nothing(open_history: Open) -> None:
@@ -221,7 +222,7 @@ def test_many_threads_read_while_one_writes(open_history: Open) -> None:
     def read() -> None:
         try:
             for _ in range(20):
-                history.content_hash(history.watermark)
+                content_hash(history, history.watermark)
         except BaseException as error:
             errors.append(error)
 
@@ -356,4 +357,4 @@ def test_reading_a_closed_history_raises(open_history: Open) -> None:
     history = open_history("a")
     history.stop()
     with pytest.raises(duckdb.ConnectionException, match="not open"):
-        history.content_hash(1)
+        content_hash(history, 1)

@@ -19,6 +19,7 @@ from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.time import TimeSetBack
 from tests.engine.history.events import NOON, SECOND, ended, make_job
+from tests.kit.history_hash import content_hash
 from tests.kit.lazy_history import migrated
 
 HOUR = 3600 * SECOND
@@ -166,7 +167,7 @@ def test_peers_and_exports_get_the_corrected_rows(tmp_path: Path) -> None:
         source.project(story[3])
         assert source.wait_for(4, 60)
         peer.import_range(source.export_range(0, 4))
-        assert peer.content_hash(4) == source.content_hash(4)
+        assert content_hash(peer, 4) == content_hash(source, 4)
     finally:
         source.stop()
         peer.stop()

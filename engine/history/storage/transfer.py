@@ -188,17 +188,3 @@ def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
         if new_rows.num_rows:
             tables[name] = new_rows
     return upto, tables
-
-
-def content_hash(cursor: duckdb.DuckDBPyConnection, upto: int) -> str:
-    """Return a digest of the rows up to entry `upto`, independent of their write order."""
-    totals = []
-    for table in STORED:
-        row = cursor.execute(
-            # trusted table names
-            "SELECT count(*), coalesce(sum(hash(row_)), 0)::VARCHAR "  # noqa: S608
-            f"FROM (SELECT {', '.join(table.names)} FROM {table.name} WHERE raft_index <= ?) row_",
-            [upto],
-        ).fetchone()
-        totals.append([table.name, *(row or ())])
-    return blake2b(orjson.dumps(totals), digest_size=16).hexdigest()

@@ -25,6 +25,7 @@ from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import scratch_door
+from tests.kit.history_hash import content_hash
 
 NAME = "zoenna"  # too long to occur in a random salt by chance
 JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/x"}}
@@ -157,11 +158,11 @@ async def test_resources_with_the_same_name_are_unchanged(node):
     await send("POST", "namespaces", {"name": "shop", "owner": "backup"})
     assert door.history.wait_for(door.store.index, 60)
     index, resources = door.store.index, door.store.view.resources("namespace")
-    before = door.history.content_hash(index)
+    before = content_hash(door.history, index)
     await send("POST", "audit/erase", {"person": "backup"})
     assert await send("GET", f"jobs/{job['id']}") == job
     assert door.store.view.resources("namespace") == resources
-    assert door.history.content_hash(index) == before
+    assert content_hash(door.history, index) == before
 
 
 @pytest.mark.slow

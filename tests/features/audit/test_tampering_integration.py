@@ -14,6 +14,7 @@ from engine.history.audit.leaves import WHAT, WHO
 from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
 from tests.features.audit.audited_nodes import AuditedNodes
 from tests.features.audit.tampering import KINDS, tampering
+from tests.kit.history_hash import content_hash
 
 EDIT = "UPDATE audit SET actor = 'eve' WHERE actor = 'bob' AND raft_pos = 0"
 REHASH = "DELETE FROM audit_blocks"
@@ -271,4 +272,4 @@ async def test_a_lagging_node_applies_an_erasure_from_a_peers_rows(tmp_path):
         nodes.erase("ann")
         peer.catch_up()
         away.history.import_range(peer.history.export_range(away.history.watermark, len(nodes.log)))
-        assert away.history.content_hash(99) == peer.history.content_hash(99)
+        assert content_hash(away.history, 99) == content_hash(peer.history, 99)

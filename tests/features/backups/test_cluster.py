@@ -24,6 +24,7 @@ from engine.history.store import History
 from tests.cluster.job_load import start_jobs, stop_jobs, wait_until_caught_up
 from tests.kit.certificates import Authority
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, Target, cluster, job, target, wait_for
+from tests.kit.history_hash import content_hash
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
@@ -185,7 +186,7 @@ def history_hash(data_dir, upto):
     history.start()
     try:
         assert history.watermark >= upto
-        return history.content_hash(upto)
+        return content_hash(history, upto)
     finally:
         history.stop()
 

@@ -27,6 +27,7 @@ from engine.raft.replica import Replica
 from engine.state.messages.backups import NoteBackup
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door
+from tests.kit.history_hash import content_hash
 from tests.kit.modules import plugin
 
 pytestmark = pytest.mark.slow
@@ -105,7 +106,7 @@ def hash_of(data_dir: Path, upto: int) -> str:
     history = History(data_dir, node="x", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
-        return history.content_hash(upto)
+        return content_hash(history, upto)
     finally:
         history.stop()
 
@@ -130,7 +131,7 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
         assert 'chronos_backup_through_timestamp_seconds{backup="night"} 1.' in metrics
         upto = node.door.store.view.backup_progress("night").point
         assert node.door.history.wait_for(upto, 60)
-        expected_hash = node.door.history.content_hash(upto)
+        expected_hash = content_hash(node.door.history, upto)
 
     storage = Storage(StorageLocation(path=str(location)), tmp_path)
 
