@@ -47,9 +47,8 @@ async def proxy_room(socket: WebSocket) -> None:
             await _relay(socket, node)
     except InvalidStatus as error:
         status = error.response.status_code
-        if (
-            status < HTTPStatus.INTERNAL_SERVER_ERROR
-        ):  # browsers hide the status of a rejected handshake from the page
+        if status < HTTPStatus.INTERNAL_SERVER_ERROR:
+            # Browsers hide the status of a rejected handshake from the page.
             await socket.accept()
             await socket.close(REJECTION_CODE_BASE + status)
         else:

@@ -91,9 +91,8 @@ def confirm_each(
             try:
                 request(item.id, idempotency_key=sub_request_id(key, item.id))
             except ApiError as error:
-                if (
-                    error.status >= HTTPStatus.INTERNAL_SERVER_ERROR
-                ):  # the outcome is unknown, so the click is repeated
+                if error.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+                    # The outcome is unknown, so the click is repeated.
                     raise
                 skipped.append((item.label, error.message))
         return Result(f"{counted(len(items) - len(skipped), noun)} {past}", skipped)
