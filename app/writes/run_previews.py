@@ -12,7 +12,7 @@ from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work
 from engine.model.jobs.job import Job
 from engine.model.runs.context import Deviation, RunContext, Trigger, first_context
-from engine.model.runs.inputs import computed_inputs, run_values_read
+from engine.model.runs.inputs import run_values_read
 from engine.model.runs.sealed import shown_value
 from engine.scheduler.run_values import completed_context, variables_of
 from engine.state.view import View
@@ -46,13 +46,10 @@ def deviation_of(view: View, job: Job, manual: RunContext, fire_us: Instant) -> 
         values_read(view, job, structs.replace(context, upstream=manual.upstream))
         for context in contexts
     )
-    overridden = {
-        name
-        for name in manual.inputs
-        if given["inputs"][name] not in (scheduled["inputs"].get(name), default["inputs"].get(name))
-    }
-    if overridden:
-        return Deviation.INPUTS if overridden & computed_inputs(job.spec) else Deviation.CONSTANTS
+    for name in manual.inputs:
+        usual = scheduled["inputs"].get(name), default["inputs"].get(name)
+        if given["inputs"][name] not in usual:
+            return Deviation.INPUTS
     return None if given == scheduled else Deviation.DATE
 
 

@@ -124,6 +124,7 @@ def _detach_from_regions(replica: Replica, reached: RestoredPosition) -> Restore
             request_id=new_request_id(),
             command=command,
             clock=view.clock,
+            replaced_level=view.replaced_level,
         )
         replica.apply(entry, encode(log_entry))
     return RestoredPosition(entry, reached.at_us)

@@ -37,8 +37,7 @@ class Deviation(StrEnum):
     """How a manual run differs from its job's latest fire time."""
 
     DATE = "date"
-    INPUTS = "inputs"  # it overrides a computed input, such as the day to load
-    CONSTANTS = "constants"  # it overrides only inputs with a fixed default, such as a batch size
+    INPUTS = "inputs"
 
 
 class RunContext(Value, frozen=True, kw_only=True):

@@ -77,15 +77,6 @@ def run_values_read(spec: JobSpec, *, in_defaults: bool = True) -> set[tuple[Any
     return {tuple(path[1:]) for path in paths if path[0] == "run" and path[1:]}
 
 
-def computed_inputs(spec: JobSpec) -> set[str]:
-    """Return the names of the inputs whose default contains an expression."""
-    return {
-        declared.name
-        for declared in spec.declared_inputs
-        if any(expressions_in(text) for _, text in texts_in([declared.default]))
-    }
-
-
 def job_expressions(spec: JobSpec, *, in_defaults: bool = True) -> list[str]:
     """Return the expressions in a job's request, steps and input defaults."""
     defaults = texts_in([declared.default for declared in spec.inputs if in_defaults])

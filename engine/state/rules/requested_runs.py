@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from msgspec import UNSET, structs
 
 from engine.core import limits
@@ -27,8 +25,6 @@ from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resu
 from engine.state.rules.runs import add_run, mark_as_done, new_run, replace_runs
 from engine.state.run_queue import competing_runs
 from engine.state.state import REQUESTS_MAX, State
-
-_OTHER_INPUTS: Final = (Deviation.INPUTS, Deviation.CONSTANTS)
 
 
 @decides(TriggerJob)
@@ -61,7 +57,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         context.rules.manual_runs_cover_latest_fire
         and command.trigger is Trigger.MANUAL
         and job.enabled
-        and run.full_context.deviation not in _OTHER_INPUTS
+        and run.full_context.deviation is not Deviation.INPUTS
     )
     yield add_run(state, run, covers_latest=covers_latest)
     return Accepted(value=run.id)
@@ -108,16 +104,11 @@ def _for_lost_work(state: State, job: Job, command: TriggerJob, context: RunCont
     lost = {work.last_us for work in state.work.losses_of(job.id) if work.cause.has_fire_time}
     if (last := state.last_runs.get(job.id)) and last.status is Status.CANCELLED:
         lost.add(last.scheduled_us)
-    has_other_inputs = command.deviation in _OTHER_INPUTS
-    if job.spec.accepts_stand_ins:
-        breaks_chain = command.deviation is Deviation.INPUTS and job.id in state.awaited.users
-    else:
-        breaks_chain = command.deviation is not None
+    has_other_inputs = command.deviation is Deviation.INPUTS
     return structs.replace(
         context,
         stands_in_us=command.latest_us if command.latest_us in lost and not has_other_inputs else 0,
-        # A job that was not edited since an upgrade recovers as in its release.
-        leaves_losses=breaks_chain and job.version > job.upgraded_version,
+        leaves_losses=command.deviation is not None and not job.spec.accepts_stand_ins,
     )
 
 

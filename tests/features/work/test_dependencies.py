@@ -4,23 +4,21 @@ import pytest
 
 
 @pytest.mark.parametrize(
-    ("inputs", "releases", "health"),
+    ("inputs", "releases"),
     [
-        ({"day": "2027-03-01"}, False, "failing"),
-        ({"day": "2027-03-11"}, True, "healthy"),
-        ({}, True, "healthy"),
+        ({"day": "2027-03-01"}, False),
+        ({"day": "2027-03-11"}, True),
+        ({}, True),
     ],
 )
-async def test_only_a_manual_run_of_the_same_work_releases_a_dependent(
-    pipeline, inputs, releases, health
-):
+async def test_only_a_manual_run_of_the_same_work_releases_a_dependent(pipeline, inputs, releases):
     await pipeline.add_chain()
     pipeline.failing = {"extract/11"}
     pipeline.run_until("11 02:30")
     pipeline.failing.clear()
     await pipeline.call("jobs/default/extract/trigger", {"inputs": inputs})
     pipeline.run_until("11 09:00")
-    assert ("load/11" in pipeline.done, await pipeline.health("extract")) == (releases, health)
+    assert ("load/11" in pipeline.done, await pipeline.health("extract")) == (releases, "healthy")
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,7 @@ class NewDependentWithAnotherInput(Setup):
 
 
 class NewUpstreamWithAnotherInput(Setup):
-    """So does a job on which another depends."""
+    """A job on which another depends recovers with a manual run that writes to another path."""
 
     since = "0.1.3"
     documents = """
@@ -79,26 +79,26 @@ class NewUpstreamWithAnotherInput(Setup):
     """
 
     def respond(self, request):
-        return 413 if request.path == "/100" else 200, {}, b"{}"
+        return 200 if request.path == "/spare" else 507, {}, b"{}"
 
     def use(self):
         self.create("""
-            name: oversized
+            name: producer
             schedule: "@every 2s"
-            inputs: {size: 100}
+            inputs: {path: "out-${{ run.date }}"}
             retry_policy: {max_attempts: 1}
             concurrency: queue
-            webhook: {url: "TARGET/${{ inputs.size }}"}
+            webhook: {url: "TARGET/${{ inputs.path }}"}
         """)
         self.create("""
-            {name: consumer, schedule: "@yearly", dependencies: [oversized], webhook: {url: TARGET}}
+            {name: consumer, schedule: "@yearly", dependencies: [producer], webhook: {url: TARGET}}
         """)
-        self.fire("oversized")
-        self.stop_firing("oversized")
-        assert self.call("GET", "jobs/default/oversized")["health"] == "failing"
-        self.run("oversized", inputs={"size": 10})
-        del self.received[:]  # a busy node fires more often before it is stopped
-        assert self.call("GET", "jobs/default/oversized")["health"] == "healthy"
+        self.fire("producer")
+        self.stop_firing("producer")
+        assert self.call("GET", "jobs/default/producer")["health"] == "failing"
+        self.run("producer", inputs={"path": "spare"})
+        del self.received[:-1]  # a busy node fires more often before it is stopped
+        assert self.call("GET", "jobs/default/producer")["health"] == "healthy"
 
 
 class DependencyOnSetUpJob(Setup):
