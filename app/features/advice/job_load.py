@@ -22,8 +22,12 @@ def machine_of(view: View, job: Job) -> str:
     if spec.is_workflow or spec.runs_elsewhere:
         return ""
     if labels := spec.labels:
-        workers = [worker.name for worker in view.workers() if worker.all_labels.issuperset(labels)]
-        return " and ".join(workers) or ",".join(labels)
+        workers = {
+            worker.name
+            for worker in (*view.workers(), *view.stopped_workers())
+            if worker.all_labels.issuperset(labels)
+        }
+        return " and ".join(sorted(workers)) or ",".join(labels)
     return job_server_name(spec) or "the nodes"
 
 

@@ -20,7 +20,7 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
-from app.features.advice.job_load import demand_of, machine_of
+from app.features.advice.job_load import demand_of, machine_of, with_steps
 from app.features.advice.plan_moves import apply_plan, batch_versions, prediction_of, unedited
 from app.features.advice.plan_schemas import (
     Measure,
@@ -208,7 +208,12 @@ def _outcome(services: Services, versions: list[CommentedVersion]) -> NightOutco
     switches = (span.until_us for job in moved for span in job.past[-1:])
     since_us = min(at_us + DAY_US, max(switches, default=at_us) + week.slot_us)
     for machine in outcome["predicted"]:
-        ids = [job.id for job in week.jobs.values() if week.machine(job) == machine]
+        ids = [
+            job.id
+            for owner in services.view.jobs()
+            for job in with_steps(owner)
+            if week.machine(job) == machine
+        ]
         runs = recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX)
         if loads := loads_of(
             (run.start_us, run.start_us + run.length_us, demand_of(run, outcome["measure"]))
