@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from zoneinfo import ZoneInfo
 
 from app.api.fire_time_explanations import FireTimeExplanation
@@ -13,14 +13,12 @@ from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.guard.policy.runs import describe_hold
 from engine.model.jobs.job import Document, Job, WindowStart
+from engine.state.view import View
 from engine.timing.clock_changes import ClockChange, next_change
 from engine.timing.closures import ClosedRule
 from engine.timing.effect import Effect
 from engine.timing.explain import explain
 from engine.timing.schedule import Schedule
-
-if TYPE_CHECKING:
-    from engine.state.view import View
 
 SHOWN_MAX: Final = 20
 FIRES_PREVIEWED: Final = 5

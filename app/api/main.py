@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from fastapi import FastAPI
 from fastapi.routing import APIRoute
@@ -32,11 +32,9 @@ from app.auth.scoped.services import ServiceScopes
 from app.feature import features
 from app.node.features import FeatureCollector
 from app.node.metrics import CONTENT_TYPE, Metrics
+from app.node.services import Services
 from app.request_guard import exposure
 from app.request_guard.middleware import RequestGuard
-
-if TYPE_CHECKING:
-    from app.node.services import Services
 
 LARGE_REQUESTS_AT_ONCE: Final = 2
 """How many bodies above the usual limit a node holds in memory. Others wait at that size."""

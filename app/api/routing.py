@@ -316,8 +316,7 @@ def _reject_unknown_parameters(
             problems.append(
                 Problem(name, "has several values, but accepts only one", "send the parameter once")
             )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _hint(name: str, accepted: Collection[str]) -> str:

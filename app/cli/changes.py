@@ -89,8 +89,7 @@ def _headers(lines: Sequence[str]) -> dict[str, str]:
         for name, colon, _ in pairs
         if not colon
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return {name.strip(): value.strip() for name, _, value in pairs}
 
 

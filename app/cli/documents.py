@@ -118,8 +118,7 @@ def read_documents(
                 problems.append(Problem(f"{name}, document {number}", reason, "key: value, ..."))
     if not documents and not problems:
         problems.append(Problem(name, f"contains no {noun}", example))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     attach_source_texts(text, documents)
     return documents
 

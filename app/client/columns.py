@@ -469,8 +469,7 @@ def _said(columns: Sequence[str], said: Mapping[str, str]) -> dict[str, str]:
             )
         else:
             chosen[target] = column
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return chosen
 
 
@@ -526,5 +525,4 @@ def _check_whole(chosen: Mapping[str, str], columns: Sequence[str], job: str) ->
         problems.append(
             Problem("status", f"no column contains the run's outcome: {available}", hint)
         )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)

@@ -235,8 +235,7 @@ def load_config(
             for problem in find_setting_conflicts(config)
             if problem.field not in may_lack or problem.reason != "is missing"
         ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return config
 
 

@@ -433,8 +433,7 @@ class Jobs:
                 news.append(self._new(identity, spec, enabled, ping_key, review))
             except InvalidDocument as error:
                 problems += _with_batch_index(error.problems, position, len(documents))
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         return CreateJobs(jobs=tuple(news))
 
     def _check_key(self, spec: JobSpec, own_id: str = "") -> None:

@@ -184,8 +184,7 @@ class Policies:
                 written.name, PolicySpec.model_validate(written.body)
             )
         ]
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         for written in documents:
             if written.kind == "retention":
                 rules = RetentionSpec.model_validate(written.body).rules

@@ -99,8 +99,9 @@ class Resources:
         self._check_policies([written], request_id, is_one=True)
         if unmatched := await self._unmatched_holds([written]):
             raise InvalidDocument(unmatched.values())
-        if problems := [problem for _, problem in role_problems(self._view, [written])]:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(
+            [problem for _, problem in role_problems(self._view, [written])]
+        )
         await self._confirm([written])
         if written.secrets:
             await self._keyring.ready()
@@ -183,8 +184,7 @@ class Resources:
                     replace(problem, field=f"[{index}].{problem.field}")
                     for problem in error.problems
                 ]
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         # Check permissions before any lookup, because the response would reveal what exists.
         self._check_permissions(written, actor)
         keys = {key_of(item.kind, item.namespace, item.name) for item in written}
@@ -200,8 +200,7 @@ class Resources:
         unmatched = await self._unmatched_holds(written, jobs)
         for index, problem in (*unmatched.items(), *role_problems(self._view, written)):
             problems.append(replace(problem, field=f"[{index}].{problem.field}"))
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         self._check_policies(written, request_id)
         await self._confirm(written)
         if any(item.secrets for item in written) and not dry_run:

@@ -10,7 +10,7 @@ ChronosError
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 
@@ -37,6 +37,12 @@ class InvalidDocument(ChronosError):
     def __init__(self, problems: Iterable[Problem]):
         self.problems = tuple(problems)
         super().__init__("; ".join(map(str, self.problems)))
+
+    @classmethod
+    def raise_if_any(cls, problems: Collection[Problem]) -> None:
+        """Raise this error if a validation has found problems."""
+        if problems:
+            raise cls(problems)
 
 
 class NotReady(ChronosError):

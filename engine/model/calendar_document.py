@@ -65,8 +65,7 @@ def parse_calendar(document: Mapping[str, Any]) -> Calendar:
         ics=reader.text("ics", most=limits.CALENDAR_FILE.maximum),
     )
     reader.close(ignored=_READ_ONLY)
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return calendar
 
 

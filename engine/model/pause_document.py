@@ -83,8 +83,7 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
         reader.add_problem("until", "is not after the start of the pause", "use a later time")
     note = reader.text("note", most=limits.NOTE.maximum)
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return Pause(id=identity, scope=scope, from_us=from_us, until_us=until, note=note, by=by)
 
 

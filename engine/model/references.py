@@ -12,13 +12,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import Enum, auto
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from engine.model.credentials.references import parse_vault_reference
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.resource import CONNECTION, SECRET, SEMAPHORE, VAULT, Resource, key_of
-
-if TYPE_CHECKING:
-    from engine.model.jobs.job import Job, JobSpec
 
 JOB: Final = "job"
 CHANNEL: Final = "channel"

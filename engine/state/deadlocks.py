@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Job
@@ -18,10 +18,8 @@ from engine.model.workflows.workflow import job_run_by
 from engine.state.dependencies import awaited_runs, job_id_by_name
 from engine.state.run_queue import runs_ahead
 from engine.state.slots import exhausted
+from engine.state.state import State
 from engine.state.step_overlap import blockers
-
-if TYPE_CHECKING:
-    from engine.state.state import State
 
 Vertex: TypeAlias = str | Part
 """A vertex of the wait graph: a run id, a semaphore key, or a step without a run yet."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from engine.core.ids import Instant
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
@@ -14,9 +13,7 @@ from engine.model.workflows.workflow import graph_of
 from engine.state.deadlocks import blocked_steps
 from engine.state.dependencies import work_at
 from engine.state.slots import describe_slot, first_unavailable_slot
-
-if TYPE_CHECKING:
-    from engine.state.state import State
+from engine.state.state import State
 
 
 def long_waits(

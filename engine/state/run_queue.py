@@ -7,16 +7,13 @@ leader proposes it again whenever a run of its job ends, and the state machine c
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Execution
+from engine.state.state import State
 from engine.state.step_overlap import starts_after
-
-if TYPE_CHECKING:
-    from engine.state.state import State
 
 
 def waits_in_turn(job: Job) -> bool:

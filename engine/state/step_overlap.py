@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.execution import Execution
 from engine.state.dependencies import awaited_runs
 from engine.state.slots import exhausted
-
-if TYPE_CHECKING:
-    from engine.state.state import State
+from engine.state.state import State
 
 
 def blockers(state: State, job: Job, run: Execution) -> list[ExecutionId]:

@@ -137,6 +137,5 @@ def _required_strings(body: Document, *names: str) -> dict[str, Any]:
     problems += [
         Problem(unknown[:60], "is not a known field", allowed) for unknown in body.keys() - {*names}
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return dict(body)

@@ -60,8 +60,7 @@ async def start_trial(
     schedule, hours = reader.text("schedule"), reader.text("hours")
     runs = reader.number("runs", TRIAL_RUNS, TRIAL_RUNS_MIN, TRIAL_RUNS_MAX, int)
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     job = find_job(services, ref)
     if services.gate.proposer.earlier_result(key) is not None:
         return answer(job_model(services, job), 201)

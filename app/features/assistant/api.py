@@ -57,8 +57,7 @@ async def _draft_from_request(request: Request) -> Parsed:
         reader.text("timezone") or "UTC",
         reader.text("namespace") or "default",
     )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     if not query.sentence.strip():
         raise invalid("input", "is missing", "such as: call https://example.com every day at 6am")
     return await draft_job_from_sentence(request, query)

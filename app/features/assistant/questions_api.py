@@ -75,8 +75,7 @@ async def ask_history(request: Request) -> Reply[Statement]:
     timezone = reader.text("timezone") or "UTC"
     if not question.strip() and not problems:
         reader.add_problem("input", "is missing", "such as: which jobs failed last night?")
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     zone = ZoneInfo(find_zone(timezone).name)
     now = datetime.fromtimestamp(services.clock.now_us() / 1e6, zone)
     if saved := _saved_query_titled(question, stored_queries(services.view)):

@@ -85,8 +85,7 @@ async def troubleshoot(request: Request) -> Reply[Repairs]:
         reader.add_problem(
             "job_id", "is missing", "send a job_id, an error_message or a status_code"
         )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     job = find_job(services, ref) if ref else None
     return answer(await run_in_threadpool(_repairs, services, job, reported))
 
@@ -107,8 +106,7 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
     context = reader.take("context")
     if not description.strip():
         reader.add_problem("problem", "is missing", "such as: orders-backup fails with 503")
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
     code = _CODE.search(text)
     reported = ReportedFailure(text, int(code[0]) if code else 0)

@@ -87,8 +87,7 @@ async def _read_text_and_timezone(request: Request, field: str, example: str) ->
     query = TextWithTimezone(reader.text(field), reader.text("timezone") or "UTC")
     if not query.text.strip():
         reader.add_problem(field, "is missing", f"such as: {example}")
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return query
 
 

@@ -116,8 +116,7 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
         events = read_events(calendar.ics, first_year, last_year)
     except InvalidDocument as error:
         problems += error.problems
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return replace(
         calendar,
         closed=tuple(sorted(days | events.days)),

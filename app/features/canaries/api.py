@@ -164,8 +164,7 @@ async def _read_reason(request: Request) -> str:
     reader = Reader(body, "", problems)
     reason = reader.text("reason", most=limits.NOTE.maximum)
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return reason
 
 

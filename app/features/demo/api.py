@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
@@ -21,14 +21,12 @@ from app.features.demo.ownership import demo_job
 from app.features.demo.removal import remove_demo
 from app.features.demo.schemas import DemoCleared, DemoLoaded
 from app.formats.document import parse
+from app.node.services import Services
 from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
 from engine.model.demo import TAGS, is_demo_job
 from engine.model.jobs.job import Document
-
-if TYPE_CHECKING:
-    from app.node.services import Services
 
 router = ApiRouter(prefix="/api/v1/demo", needs="job:create", tags=["demo"])
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from app.features.calendars.writes import CalendarWrites
 from app.features.demo.history import import_label
@@ -13,13 +13,16 @@ from app.features.demo.schemas import DemoCleared
 from app.features.history.writes import carry_out
 from app.features.notifications.writes import IncidentWrites
 from app.features.templates.writes import TemplateWrites
+from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.ids import JobId, sub_request_id
 from engine.guard.need import Need
 from engine.model.demo import is_demo_job, is_demo_resource
+from engine.model.jobs.job import Job
 from engine.model.jobs.job_references import deletion_order
 from engine.model.templates.template import template_id
 from engine.model.workflows.workflow import workflow_id
+from engine.state.messages import Command
 from engine.state.messages.calendars import DeleteCalendar
 from engine.state.messages.imports import DeleteHistory
 from engine.state.messages.incidents import AnswerIncident
@@ -27,11 +30,6 @@ from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.queries import DeleteQuery
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.templates import WithdrawTemplate
-
-if TYPE_CHECKING:
-    from app.node.services import Services
-    from engine.model.jobs.job import Job
-    from engine.state.messages import Command
 
 INCIDENT_NOTE: Final = "The demo was removed."
 

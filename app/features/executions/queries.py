@@ -70,8 +70,7 @@ def parse_statuses(values: list[str] | None) -> list[str] | None:
         for name in names
         if name not in valid
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return names or None
 
 

@@ -118,8 +118,7 @@ async def _read_options(request: Request) -> tuple[Any, bool]:
     ]
     if not isinstance(run_anyway := body.get("run_anyway", True), bool):
         problems.append(Problem("run_anyway", "is not a boolean", "true or false"))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return body.get("change"), run_anyway
 
 

@@ -197,8 +197,7 @@ def _promotion(body: Document) -> tuple[str, bool]:
         problems.append(
             Problem("branch", "is not a valid branch name", "use a name such as staging")
         )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return branch, merge
 
 

@@ -166,8 +166,7 @@ def plan_sync(
             if define(key, entry.path, digest):
                 source = CommitDocument(key, digest, entry.path, entry.document)
                 _compare(view, plan, source, None if key in reverted else synced.things.get(key))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     plan.removed = tuple(key for key in synced.things if key not in plan.paths)
     plan.deleted = tuple(key for key in plan.removed if key not in owners)
     _check_deletions(plan.deleted, mistakes, synced)

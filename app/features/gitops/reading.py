@@ -63,8 +63,7 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
             yield from _documents_of(_printable(path), fresh[path], data)
         except InvalidDocument as error:
             problems += error.problems
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:

@@ -40,8 +40,7 @@ async def remove(view: View, gate: Gate, keys: Sequence[str], actor: str, commen
                 )
         except Refused as error:
             problems.append(Problem(key, f"cannot be removed: {error}"))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _in_deletion_order(live: dict[str, Job | Resource]) -> Iterator[tuple[str, tuple[JobId, ...]]]:

@@ -171,16 +171,14 @@ def _read_job_documents(body: Document) -> list[Document]:
         for index, job in enumerate(jobs)
         if not isinstance(job, dict)
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     names: dict[str, int] = {}
     for index, job in enumerate(jobs):
         first = names.setdefault(_name(job), index)
         if first != index:
             reason = f"{_name(job)} is already defined in jobs[{first}]"
             problems.append(Problem(f"jobs[{index}].name", reason, "keep one of them"))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return jobs
 
 
@@ -237,8 +235,7 @@ async def _dry_run_all(
                 )
             )
         await asyncio.sleep(0)  # let other requests run in between
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     if broken:
         raise merge_violations(broken)
     return resulting

@@ -7,7 +7,7 @@ import codecs
 from base64 import b64encode
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 from fastapi import Depends, Query
 from starlette.background import BackgroundTask
@@ -21,16 +21,14 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import find_execution, page_of_runs
+from app.features.executions.schemas import ExecutionDetail
 from app.features.logs.attempt_log import POLL_S, AttemptLog, copied_log, open_log
 from app.features.logs.lines import Pattern, select_lines
 from app.features.logs.new_lines import find_new_lines
 from app.features.logs.schemas import LogBytes, LogLines, LogMatch, LogMatches, NewLines, Output
+from app.node.services import Services
 from engine.core.clock import SECOND_US
 from engine.logs.store import LogId
-
-if TYPE_CHECKING:
-    from app.features.executions.schemas import ExecutionDetail
-    from app.node.services import Services
 
 router = ApiRouter(
     prefix="/api/v1",

@@ -62,8 +62,7 @@ def event_filter(
         for name in names
         if name not in KINDS
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     kinds = frozenset(names)
     terms = (q or "").casefold().split()
 

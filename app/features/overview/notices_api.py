@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
@@ -18,12 +18,10 @@ from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.advice.ranking import rank
 from app.features.overview.schemas import Notice, Notices
+from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant, JobId
 from engine.model.finding import FindingState
-
-if TYPE_CHECKING:
-    from app.node.services import Services
 
 router = ApiRouter(
     prefix="/api/v1",

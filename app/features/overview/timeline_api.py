@@ -313,6 +313,5 @@ def _statuses(values: list[str] | None) -> set[str] | None:
         for name in names
         if name not in valid
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return set(names) or None

@@ -212,8 +212,7 @@ def _session(
         read_breakpoints(breakpoints, f"breakpoint{noun}", problems),
         read_watches(watches, f"watch{'es' if noun else ''}", problems),
     )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return session
 
 
@@ -227,8 +226,7 @@ async def _requested_recording(
         if name not in _FIELDS
     ]
     source = _source(question, problems)
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     recordings = _recordings(request)
     if source == "session":
         return await recordings.load_session(question["session"], field="session")
@@ -275,8 +273,7 @@ def _evaluate(recording: Recording, name: str | None, question: Document) -> Rep
     if move == Move.GOTO or (move == Move.CONTINUE and to is not None):
         target = read_cursor(to, len(recording), "to", problems)
     around = _parse_around(question.get("around", 0), problems)
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     moved = session if move is None else session.navigate(Move(move), target)
     return cast("ReplayPlace", moved.document(around) | {"recording": name})
 

@@ -122,8 +122,7 @@ def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> N
         and (item.namespace, part.query) not in saved
         and not _query_in(view, item.namespace, part.query)
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _query_in(view: View, namespace: str, name: str) -> Query | None:

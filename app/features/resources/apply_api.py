@@ -92,6 +92,5 @@ def _read_documents(body: Document) -> list[Document]:
         if (first := first_indexes.setdefault(name, index)) != index:
             reason = f"{name} is already defined in documents[{first}]"
             problems.append(Problem(f"{path}.name", reason, "keep one of them"))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return submitted

@@ -75,5 +75,4 @@ def fill_secrets(documents: Iterable[dict[str, Any]], file: Path) -> None:
             problems.append(Problem(f"{file}: {label}", "is not a text", "put it in quotes"))
         else:
             fields[label].container[fields[label].key] = value
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)

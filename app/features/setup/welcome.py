@@ -5,20 +5,18 @@ from __future__ import annotations
 import asyncio
 import shlex
 import sys
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 from app.config.generated import FOLDER, read_generated, write_generated
 from app.features.setup.certificates import generated_ca
 from app.features.setup.protocol import fingerprint
 from app.features.setup.tokens import DEFAULT_TTL, create_token
+from app.node.context import NodeContext
 from app.node.datadir import ADMIN_PASSWORD
 from engine.core.durations import parse_duration
 from engine.guard.directory import PASSWORD
 from engine.model.jobs.job import Job
 from engine.state.command_leases import is_command
-
-if TYPE_CHECKING:
-    from app.node.context import NodeContext
 
 PRINTED: Final = f"{FOLDER}/welcome.json"
 """Names the cluster whose first tokens were printed, so that restarts do not create more."""

@@ -73,6 +73,5 @@ def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> S
             "until", "is not within the next 30 days", "specify a time in the future"
         )
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return SwitchTarget(target=target, is_open=is_open, reason=reason, until_us=until)

@@ -272,8 +272,7 @@ def _resolve_conflicts(
         for name in decided
         if name != "*" and name not in names
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return [
         _resolve_conflict(merged, change, decided.get(change.field, decided.get("*")))
         if change.kind == "conflict"

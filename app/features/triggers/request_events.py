@@ -65,8 +65,7 @@ async def request_events(
                 "which is reserved for the cluster's own events",
             )
         )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     await warn_about_long_integers(request, "event", "data")
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
         for event in events:

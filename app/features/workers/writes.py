@@ -60,8 +60,7 @@ class WorkerWrites:
             Command.model_validate({"run": "true", "labels": dict(labels)})
         except ValidationError as error:
             problems += [problem_of(detail, Command) for detail in error.errors()]
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         scope = access_of(actor).where_unconditional("worker:run")
         command = RegisterWorker(
             worker=name,

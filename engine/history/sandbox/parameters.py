@@ -36,8 +36,7 @@ def bind_parameters(names: frozenset[str], supplied: dict[str, Any]) -> dict[str
             values[name] = _value(name, by_name[name])
         except InvalidDocument as error:
             problems += error.problems
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return values
 
 

@@ -117,8 +117,7 @@ def event_of(
         problem = _encoding_problem(event)
     if problem:
         problems.append(problem)
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     event["source"] = event["source"] or DEFAULT_SOURCE
     event["type"] = event["type"] or DEFAULT_TYPE
     return event

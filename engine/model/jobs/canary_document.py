@@ -53,8 +53,7 @@ def parse_canary(document: Mapping[str, Any]) -> CanaryRequest:
         comment=reader.text("comment", most=limits.NOTE.maximum),
     )
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return request
 
 

@@ -192,8 +192,7 @@ def parse_job(
         reader.add_problem("pause_after_failures", reason, "remove it")
     enabled = reader.flag("enabled", stored.enabled if stored else False)
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return spec, enabled
 
 
@@ -269,8 +268,7 @@ def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
     reader = Reader(document, "", problems)
     spec = _timing_spec(reader, key)
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return spec
 
 
@@ -282,8 +280,7 @@ def document_timing(document: Mapping[str, Any]) -> JobSpec:
     """
     problems: list[Problem] = []
     spec = _timing_spec(Reader(document, "", problems), "")
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return spec
 
 

@@ -167,8 +167,7 @@ class Kind(NamedTuple):
             problems += spec.new_problems()
             if reason := spec.name_problem(str(self.name_in(document))):
                 problems.append(Problem(self.identity, reason))
-        if problems:
-            raise InvalidDocument(problems)
+        InvalidDocument.raise_if_any(problems)
         hidden = self.secret_fields
         secrets = {name: getattr(spec, name).get_secret_value() for name in hidden}
         secrets = {name: value for name, value in secrets.items() if value}

@@ -72,8 +72,7 @@ def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequ
         note=reader.text("note", most=limits.NOTE.maximum),
     )
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return request
 
 

@@ -42,8 +42,7 @@ def parse_change(document: Any, job: Job) -> Change:
         for problem in malformed_references(job_with_change(job, change).spec)
         if problem not in stored
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return change
 
 
@@ -82,8 +81,7 @@ def _read_change(document: Any, job: Job) -> Change:
         problems.append(
             Problem("change", "the change is empty; set at least one field of the request", _HINT)
         )
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     checked = _validated_job(document, job)
     webhook = checked.spec.webhook
     body, missing = revealed_body(webhook.body, job.spec.webhook.body)

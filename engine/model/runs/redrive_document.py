@@ -68,8 +68,7 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
         note=reader.text("note", most=limits.NOTE.maximum),
     )
     reader.close()
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return request
 
 

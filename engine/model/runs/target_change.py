@@ -40,8 +40,7 @@ def parse_target_change(document: Mapping[str, Any], job: Job) -> Change:
             [Problem("change", reason, "send the request to a node that supports it")]
         )
     fields = [name for name in PROTOCOLS[kind].model_fields if name not in SERVER_OPTIONS]
-    if problems := [*_field_problems(document, fields)]:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any([*_field_problems(document, fields)])
     top_level = {name: document[name] for name in HTTP_LIKE_OPTIONS if name in document}
     overrides = top_level | document.get(OPTIONS, {})
     edited_job = job_document(job)

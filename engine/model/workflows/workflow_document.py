@@ -137,8 +137,7 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
             problems += [
                 replace(problem, field=f"{prefix}.{problem.field}") for problem in error.problems
             ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return steps
 
 
@@ -187,8 +186,7 @@ def _check_built_in_step(node: Node) -> None:
         kind.model_validate(node.config)
     except ValidationError as error:
         problems += problems_of(error, kind, "config")
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
@@ -226,8 +224,7 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
         )
         for field in secret_fields(spec)
     ]
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
     return structs.replace(spec, concurrency=Concurrency.ALLOW, has_expressions=has_run_facts(spec))
 
 

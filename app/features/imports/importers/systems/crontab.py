@@ -88,8 +88,7 @@ def _check(files: Sequence[ImportFile], options: ImportOptions) -> None:
     if sum(file.data.count(b"\n") for file in files) > limits.IMPORT_LINES.maximum:
         reason = f"has more than {limits.IMPORT_LINES.amount}"
         problems.append(Problem(files[0].name, reason, "split it into smaller files"))
-    if problems:
-        raise InvalidDocument(problems)
+    InvalidDocument.raise_if_any(problems)
 
 
 def _host(options: ImportOptions) -> str:
