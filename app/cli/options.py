@@ -36,3 +36,5 @@ DryRun = Annotated[
 OutputFile = Annotated[
     Path | None, typer.Option("--output", "-o", help="File to write. Defaults to standard output.")
 ]
+Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
+JobsOnHost = Annotated[str | None, typer.Option(help="Only the jobs that run on this host.")]

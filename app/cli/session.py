@@ -227,3 +227,12 @@ def refuse(text: str, code: int = REFUSED) -> NoReturn:
     """Print an error message and exit with the given code."""
     print_notice(text)
     raise typer.Exit(code)
+
+
+def confirm(question: str, *, yes: bool) -> None:
+    """Exit unless the user agrees, or has passed `--yes`."""
+    try:
+        if not yes:
+            typer.confirm(question, abort=True, err=True)
+    except typer.Abort:
+        refuse("nothing was changed; to go on without this question, pass --yes")

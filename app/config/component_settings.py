@@ -7,6 +7,7 @@ import hmac
 from pathlib import Path
 
 from analytics.reports.registry import kinds
+from app.config.machine import allowed_commands
 from app.config.node import Config
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.commands.order import CommandSettings
@@ -118,6 +119,9 @@ def job_defaults(config: Config) -> Defaults:
     """Return the default values for fields that a job definition leaves out."""
     scheduler, policy = config.scheduler, config.scheduler.default_retry_policy
     return Defaults(
+        machine=allowed_commands(
+            config.dispatcher.commands.modes, config.dispatcher.commands.users
+        ),
         timeout_us=scheduler.execution_timeout_us,
         missed_run_policy=MissedRunPolicy(scheduler.missed_run_policy),
         retry_policy=RetryPolicy(

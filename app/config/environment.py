@@ -42,6 +42,12 @@ def machine_name() -> str:
     return re.sub(r"[^A-Za-z0-9._-]+", "-", os.uname().nodename).strip("-.") or "worker"
 
 
+def timezone_variable() -> str:
+    """Return the time zone that the variable `TZ` names, or ""."""
+    name = os.environ.get("TZ", "").removeprefix(":").rpartition("/zoneinfo/")[2]
+    return "" if name == "/etc/localtime" else name
+
+
 def editor_command() -> list[str]:
     """Return the user's text editor command: `$VISUAL`, `$EDITOR` or vi."""
     return shlex.split(os.environ.get("VISUAL") or os.environ.get("EDITOR") or "vi")

@@ -473,3 +473,23 @@ def _text(dumper: yaml.SafeDumper, text: str) -> ScalarNode:
 
 
 _Dumper.add_representer(str, _text)
+
+
+class _CompactDumper(_Dumper):
+    """YAML dumper that writes each field on one line, except for scripts and steps."""
+
+    def serialize(self, node: Node) -> None:
+        for key, value in node.value:
+            if key.value == "description" and value.style:
+                value.style = '"'
+            elif isinstance(value, CollectionNode) and key.value not in ("dispatch", "nodes"):
+                value.flow_style = not any(
+                    getattr(child, "style", "") for child in _child_nodes(value)
+                )
+        super().serialize(node)
+
+
+def write_compact_yaml(document: dict[str, Any]) -> str:
+    return yaml.dump(
+        document, Dumper=_CompactDumper, sort_keys=False, allow_unicode=True, width=10_000
+    )

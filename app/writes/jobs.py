@@ -11,14 +11,16 @@ from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
+from app.writes.job_checks import job_warnings, why_git_reverts
 from app.writes.level import ClusterLevel
-from app.writes.policies import Policies, warn
+from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
 from app.writes.selectors import scoped_job
 from engine.core import limits
 from engine.core.clock import Clock
+from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
@@ -252,6 +254,11 @@ class Jobs:
             self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
             self._policies.check_jobs([(job.spec, True)], job)
             self._fires.warn_if_passed(job.spec)
+            self._warn_about_machine(job.spec)
+        if enabled != job.enabled and (reason := why_git_reverts(self._view, job, enabled=enabled)):
+            if job.spec.as_cron:  # cron may be switched along with it
+                raise Refused("CONFLICT", reason)
+            add_warning("job", (job.namespace, job.name), "enabled", reason)
 
         def switch() -> EnableJob | DisableJob:
             present = known_job(self._view, job.id)
@@ -330,6 +337,16 @@ class Jobs:
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        if spec.as_cron or spec.mail_output:
+            self._warn_about_machine(spec)
+        elif (
+            spec.protocol == "command"
+            and not stored
+            and {"timeout", "command"}.isdisjoint(document)
+        ):
+            reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
+            hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
+            warn(spec, Problem("timeout", reason, hint))
         if spec.has_expressions:
             check_upstream_names(spec)
         if spec.inputs or spec.is_workflow:
@@ -376,6 +393,10 @@ class Jobs:
                 if self._view.job(name) is None:
                     reason = f"a step runs {name}, which does not exist"
                     warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
+
+    def _warn_about_machine(self, spec: JobSpec) -> None:
+        for field, text in job_warnings(self._view, spec, self.defaults.machine):
+            add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import
 
     def _was_accepted(self, request_id: str) -> bool:
         """Return whether a request was already accepted, in which case its result still stands."""

@@ -145,6 +145,8 @@ class Incident(Record, frozen=True, kw_only=True):
     first_us: Instant | UnsetType = UNSET
     previous_us: Instant | UnsetType = UNSET
     snoozed_until_us: Instant | UnsetType = UNSET
+    mail_output: str | bool | UnsetType = UNSET
+    """Set as in the job if this only holds the messages with what a run printed."""
 
     @property
     def is_open(self) -> bool:

@@ -16,6 +16,11 @@ class SyncedResource(NamedTuple):
     version: int
     digest: str
 
+    @property
+    def enabled(self) -> bool | None:
+        """The document's field `enabled`, with which the digest ends, or None if it has none."""
+        return {"on": True, "off": False}.get(self.digest.rpartition(".")[2])
+
 
 class RepositorySyncState(Record, frozen=True, kw_only=True):
     """The progress of the cluster's sync with a Git repository.

@@ -35,6 +35,7 @@ from engine.state.messages.jobs import JobCreated, JobSwitched, JobUpdated
 from engine.state.messages.pauses import JobsResumed
 from engine.state.messages.regions import HandoffsChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
+from engine.state.messages.workers import MachineBooted
 from engine.state.view import View
 
 _COMMON = frozenset({AttemptEnded, ExecutionEnded})
@@ -109,7 +110,7 @@ class DueQueue:
                 if isinstance(event, ExecutionAdded) and event.next_us is not None:
                     self._push(event.next_us, event.execution.job_id)
                 self._schedule_starts([event.execution])
-            elif isinstance(event, ClusterStarted):
+            elif isinstance(event, ClusterStarted | MachineBooted):
                 for job_id in event.jobs:
                     self._push(event.at, job_id)
             elif isinstance(event, HandoffsChanged):
@@ -135,7 +136,7 @@ class DueQueue:
         if run.hold is Reason.PREPARATION and (version := self._view.job_of(run)):
             self.unprepared.setdefault(version.namespace, {})[run.id] = None
         job = self._view.job(run.job_id) if run.wants else None
-        if run.hold or (job and wait_limit_us(job, run, self._view.rules())):
+        if run.hold or (job and (job.spec.as_cron or wait_limit_us(job, run, self._view.rules()))):
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 
     def _advance_queue(self, job: JobId) -> None:

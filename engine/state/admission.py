@@ -31,6 +31,7 @@ from engine.model.runs.reason import Obstacle, Reason
 from engine.state.broadcast import required_labels
 from engine.state.dependencies import check_dependencies, with_upstream_outputs
 from engine.state.levels import Rules
+from engine.state.machines import why_missed
 from engine.state.messages.executions import Skip
 from engine.state.pause_index import pauses_for
 from engine.state.run_queue import competing_runs, runs_ahead, waits_in_turn
@@ -215,6 +216,8 @@ def find_obstacle(
     if (limit_us := wait_limit_us(job, run, state.rules)) and at - run.due_us > limit_us:
         limit = "the catch-up window" if limit_us == job.spec.catch_up_us else "the max_wait"
         text = f"missed: not started within {limit} of {format_duration(limit_us)}"
+        return Obstacle(Reason.TOO_LATE, text)
+    if run.wants and job.spec.as_cron and (text := why_missed(state, job, run, at)):
         return Obstacle(Reason.TOO_LATE, text)
     if job.needs_review:
         return Obstacle(Reason.REVIEW, f"the approval of version {job.version}")

@@ -46,6 +46,9 @@ _FIELD_LEVELS: Final = {
     "inputs": 5,
     "schedule_inputs": 5,
     "metrics": 6,
+    "as_cron": 6,
+    "mail_output": 6,
+    "schedule_seed": 6,
 }
 """The log format level that introduced each job field. Default values need no level."""
 _LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")

@@ -14,6 +14,7 @@ from engine.state.deadlocks import blocked_steps
 from engine.state.dependencies import work_at
 from engine.state.slots import describe_slot, first_unavailable_slot
 from engine.state.state import State
+from engine.state.workers import runs_by_worker
 
 
 def long_waits(
@@ -24,7 +25,7 @@ def long_waits(
     Dependencies are meant for long waits, so a run that waits for one is only counted once half of
     its dependency timeout has passed as well.
     """
-    waits = Counter[str]()
+    waits = _waits_for_full_workers(state, now - limit_us, namespaces)
     has_overlap = len(state.executions) > len(state.open_by_job)
     if not (state.shares.lines or state.awaited.waiting or state.flows or has_overlap):
         return waits
@@ -44,6 +45,23 @@ def long_waits(
     for (permits, waited), runs in queued.items():  # once per queue, since queues can be long
         key = first_unavailable_slot(state, permits, in_line=True)
         waits[describe_slot(state, key) + causes.get(key, "") if key else waited] += runs
+    return waits
+
+
+def _waits_for_full_workers(
+    state: State, since_us: Instant, namespaces: NamespaceSet
+) -> Counter[str]:
+    """Count the runs that wait for a slot, by their worker and the job that has most of its own."""
+    runs = state.executions.values() if state.workers.waiting else ()
+    visible = [run for run in runs if state.job_of(run).namespace in namespaces]
+    late = Counter(run.wants for run in visible if run.wants and run.due_us < since_us)
+    waits, running, visible_running = Counter[str](), runs_by_worker(runs), runs_by_worker(visible)
+    for worker in state.workers.known.values() if late else ():
+        if len(running[worker.name]) >= worker.places and not worker.is_lost:
+            jobs = Counter(state.job_of(run).name for run in visible_running[worker.name])
+            cause = "".join(f", which is busiest with {name}" for name, _ in jobs.most_common(1))
+            for labels in [*filter(worker.all_labels.issuperset, late)]:
+                waits[f"a slot of the worker {worker.name}{cause}"] += late.pop(labels)
     return waits
 
 

@@ -6,10 +6,14 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Final
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 from engine.guard.namespace_set import NamespaceSet
+from engine.model.jobs.job import JobSpec
+from engine.model.machine import Machine
 
 PIN: Final = "name:"
 """Prefix of the label that pins a broadcast entry. Users' labels cannot contain a colon."""
@@ -47,6 +51,7 @@ class Worker(Record, frozen=True, kw_only=True):
     namespaces: tuple[str, ...] = ()
     others: bool = True
     is_borrowed: bool = False
+    machine: Machine | UnsetType = UNSET
 
     @property
     def scope(self) -> NamespaceSet:
@@ -62,6 +67,11 @@ class Worker(Record, frozen=True, kw_only=True):
     def all_labels(self) -> frozenset[str]:
         """The worker's labels, plus the label that pins runs of `every_worker` steps to it."""
         return frozenset((*self.labels, PIN + self.name))
+
+    def serves(self, spec: JobSpec) -> bool:
+        """Return whether a job's runs can go to this worker."""
+        labels = spec.labels
+        return bool(labels) and spec.namespace in self.scope and self.all_labels.issuperset(labels)
 
     def is_silent(self, at: Instant) -> bool:
         """Return whether the worker has been out of contact for too long."""

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
-from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
@@ -45,20 +45,19 @@ def matching_queues(state: State, labels: Collection[str]) -> list[str]:
 
 
 def next_run_for_worker(
-    state: State, lines: Collection[str], namespaces: NamespaceSet
+    state: State, lines: Collection[str], namespaces: NamespaceSet, *, is_full: bool = False
 ) -> Execution | None:
-    """Return the next run for a worker, from these queues and namespaces."""
+    """Return a worker's next run from these queues. A full one gets those that need no slot."""
     workers = state.workers
-    best: tuple[float, dict[JobId, dict[ExecutionId, None]]] | None = None
+    best: tuple[float, Execution] | None = None
     for line in lines:
         for namespace, jobs in workers.waiting.get(line, {}).items():
             turn = max(workers.turn, workers.turns.get(namespace, 0.0))
             if namespace in namespaces and (best is None or turn < best[0]):
-                best = turn, jobs
-    if best is None:
-        return None
-    runs = next(iter(best[1].values()))
-    return state.executions[next(iter(runs))]
+                firsts = (state.executions[next(iter(runs))] for runs in jobs.values())
+                allowed = (run for run in firsts if not is_full or state.job_of(run).spec.as_cron)
+                best = next(((turn, run) for run in allowed), best)
+    return best[1] if best else None
 
 
 def fair_share(state: State, worker: Worker, at: Instant) -> int | None:

@@ -79,6 +79,7 @@ def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
     Raises:
         InvalidDocument: the schedule is invalid, as in `schedule_of`.
     """
+    key = timing.seed or key
     schedule = schedule_of(timing, key)
     if is_reboot(timing.text):
         return f"Each time Chronos starts{_bounds(timing)}"

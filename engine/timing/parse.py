@@ -55,6 +55,7 @@ class Timing(NamedTuple):
         dst: how fire times are handled at daylight saving changes.
         starts_us: nothing fires before this time, in microseconds UTC.
         ends_us: nothing fires at or after this time, in microseconds UTC.
+        seed: if set, it takes the place of the job's ID.
     """
 
     text: str
@@ -63,6 +64,7 @@ class Timing(NamedTuple):
     dst: DstPolicy = DstPolicy.DEBIAN
     starts_us: Instant | None = None
     ends_us: Instant | None = None
+    seed: str = ""
 
 
 def parse_schedule(text: str, timezone: str = "UTC", key: str = "") -> Schedule:
@@ -81,7 +83,7 @@ def schedule_of(timing: Timing, key: str = "") -> Schedule:
         InvalidDocument: with a Problem for each invalid field among "schedule", "timezone",
             "starts_at" and "ends_at".
     """
-    return _parse(timing, key if depends_on_job_id(timing.text) else "")
+    return _parse(timing, (timing.seed or key) if depends_on_job_id(timing.text) else "")
 
 
 def is_reboot(text: str) -> bool:

@@ -9,6 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.units import milliseconds
+from app.client.job_targets import host_of
 from app.console.session import Console
 from app.console.table import (
     Cell,
@@ -99,7 +100,7 @@ def enabled_switch(job: types.ListedJob) -> Cell:
 
 def _name(job: types.ListedJob) -> Cell:
     name = text(job["name"], Link("job", {"id": job["id"]}))
-    return lines(name, f"{job['namespace']} · {_purpose(job)}")
+    return lines(name, " · ".join(filter(None, (job["namespace"], host_of(job), _purpose(job)))))
 
 
 def _purpose(job: Mapping[str, Any]) -> str:

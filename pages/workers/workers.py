@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from typing import TYPE_CHECKING
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
@@ -16,9 +14,7 @@ from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
 from app.console.widgets.resource_form import edit_link, new_resource_button
 from engine.core.english import counted
-
-if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
+from pages.workers.host import show_host, worker_table
 
 PAGE = Page(
     "Workers",
@@ -31,6 +27,9 @@ PAGE = Page(
 
 
 def render(console: Console) -> None:
+    if host := st.query_params.get("host"):
+        show_host(console, host)
+        return
     with header("Workers", f"other machines that run command jobs · {console.times}"):
         new_resource_button(console, "scaler", "New autoscaler")
     _live(console)
@@ -61,7 +60,7 @@ def _live(console: Console) -> None:
             icon=":material/dns:",
         )
     if response["workers"]:
-        _table(console, response["workers"])
+        worker_table(console, response["workers"])
         with st.expander("Add a worker"):
             _instructions(console)
     else:
@@ -81,33 +80,4 @@ def _instructions(console: Console) -> None:
     st.caption(
         "`--node` must be an address at which that machine can reach this cluster. A command job "
         "with the label `host: db1` then runs on the worker. " + manual_link("targets/workers")
-    )
-
-
-def _table(console: Console, workers: list[types.Worker]) -> None:
-    table = pd.DataFrame(
-        {
-            "worker": [worker["name"] for worker in workers],
-            "state": [
-                ["ready" if worker["state"] == "ready" else "not responding"] for worker in workers
-            ],
-            "labels": [[f"{k}={v}" for k, v in worker["labels"].items()] for worker in workers],
-            "running": [f"{worker['running']} of {worker['places']}" for worker in workers],
-            "last seen": [clock(worker["last_heard"], console.zone) for worker in workers],
-            "version": [worker["version"] for worker in workers],
-        }
-    )
-    st.dataframe(
-        table,
-        key="workers_table",
-        alt=f"{counted(len(workers), 'worker')} of the cluster",
-        hide_index=True,
-        row_height=36,
-        placeholder="–",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=["ready", "not responding"], color=["green", "red"]
-            ),
-            "labels": st.column_config.ListColumn(),
-        },
     )

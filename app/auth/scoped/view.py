@@ -330,8 +330,10 @@ class VisibleView(View):
     def fair_share(self, worker: Worker, at: Instant) -> int | None:
         return None  # it depends on runs that the caller may not see
 
-    def has_work(self, worker: Worker, places: NamespaceSet) -> bool:
-        return self._unscoped.has_work(worker, places.within(self._visibility.runs))
+    def has_work(self, worker: Worker, places: NamespaceSet, *, is_full: bool = False) -> bool:
+        return self._unscoped.has_work(
+            worker, places.within(self._visibility.runs), is_full=is_full
+        )
 
     def missed_workers(self, at: Instant, places: NamespaceSet = EVERYWHERE) -> list[UnservedRuns]:
         return self._unscoped.missed_workers(at, places.within(self._visibility.runs))

@@ -14,6 +14,7 @@ FEATURE = Feature(
     commands=(
         Command("ask", "cli:ask", Heading.BUILD),
         Command("insight recommend schedule", "cli:suggest", aliases=("suggest",)),
+        Command("job add", "add_cli:add"),
         Command("job troubleshoot", "cli:troubleshoot", aliases=("troubleshoot",)),
     ),
 )

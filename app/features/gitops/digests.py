@@ -37,11 +37,6 @@ def is_short(digest: str) -> bool:
     return digest.count(".") == 1
 
 
-def enabled_in(digest: str) -> bool | None:
-    """Return the `enabled` value in a digest, or None if the document does not set it."""
-    return _SWITCHES.get(digest.rpartition(".")[2])
-
-
 def is_same_document(before: str, after: str) -> bool:
     """Return whether two digests are known to refer to documents with equal content.
 

@@ -6,7 +6,6 @@ from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from app.api.merge import differing_fields
-from app.features.gitops.digests import enabled_in
 from app.features.gitops.plan import is_switched, live_resource
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
@@ -46,7 +45,7 @@ class Drift:
         """Return a resource's drifted fields; none if it was deleted or has no history here."""
         edits = self._versioned_edits(key, record)
         if is_switched(self._view, key, record) and all(edit.field != "enabled" for edit in edits):
-            in_git = enabled_in(record.digest)
+            in_git = record.enabled
             edits.append(DriftedField("enabled", in_git, not in_git, self._switched_by(key)))
         return edits
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
-from app.features.gitops.digests import enabled_in, file_of, full_digest, is_same_document, is_short
+from app.features.gitops.digests import file_of, full_digest, is_same_document, is_short
 from app.features.gitops.documents import KUBERNETES, SYMLINK
 from app.features.gitops.messages import RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
@@ -243,7 +243,7 @@ def is_switched(view: View, key: str, record: SyncedResource) -> bool:
 
 
 def _is_switched(live: Job | Resource | None, record: SyncedResource) -> bool:
-    return isinstance(live, Job) and enabled_in(record.digest) not in (None, live.enabled)
+    return isinstance(live, Job) and record.enabled not in (None, live.enabled)
 
 
 def drifted(view: View, records: Mapping[str, SyncedResource]) -> list[str]:

@@ -8,6 +8,9 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/imports",)),
         Routes("exports_api:router", under=("/api/v1/exports",)),
     ),
-    commands=(Command("import", "cli:app", Heading.START),),
+    commands=(
+        Command("import", "cli:app", Heading.START),
+        Command("cron", "cron_cli:app", Heading.START),
+    ),
     pages=("import_wizard", "import_crontab", "import_history", "import_jobs"),
 )

@@ -47,11 +47,13 @@ from app.features.imports.schemas import (
     MissingConnection,
 )
 from app.node.services import Services
+from app.writes.job_checks import why_cannot_run, why_git_reverts
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
+from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import COMMAND, Document, Job
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, SECRET
@@ -145,6 +147,12 @@ def crontab_options(
             )
         ),
     ] = "",
+    cronie: Annotated[
+        bool, Query(description="For crontabs: read folders as cronie does.")
+    ] = False,
+    upgrade: Annotated[
+        bool, Query(description="For crontabs: give existing jobs `as_cron` and `mail_output` too.")
+    ] = False,
 ) -> CrontabOptions:
     """Read the options that apply only to crontabs from the query parameters."""
     return CrontabOptions(
@@ -155,6 +163,8 @@ def crontab_options(
         timeout=timeout,
         window=window,
         default_timezone=default_timezone,
+        cronie=cronie,
+        upgrade=upgrade,
     )
 
 
@@ -254,6 +264,7 @@ async def import_jobs(
         branch=branch,
         namespace=namespace,
         crontab=crontab,
+        knows_machines=services.gate.level.rules.knows_machines,
     )
     files = unpack_files(await body_of(request), name)
     # The jobs of a crontab that has been emptied are still reported.
@@ -326,7 +337,9 @@ async def import_jobs(
         items = await apply_source_changes(services, items, write_options | {"request_id": key})
     documents = [item_document(item, namespace, place, secret_documents) for item in items]
     ids = {f"{namespace}/{job.name}": job.id for job in created}
-    for document in documents:
+    obstacles = await run_in_threadpool(lambda: [_obstacle(services, item) for item in items])
+    for document, obstacle in zip(documents, obstacles, strict=True):
+        document["obstacle"] = obstacle
         document["job_id"] = ids.get(document["job"] or "", document["job_id"])
     return answer(
         {
@@ -341,6 +354,21 @@ async def import_jobs(
             "command_jobs": sum(map(_runs_commands, new_documents)),
         }
     )
+
+
+def _obstacle(services: Services, item: ImportItem) -> str:
+    """Return why the job of a crontab line would not run once it is enabled, or ""."""
+    view, job, document = (
+        services.context.view,
+        item.existing_job,
+        item.document or item.reimport.document,
+    )
+    if not item.source_job.line:
+        return ""
+    if job and (reason := why_git_reverts(view, job, enabled=True, is_edited=bool(document))):
+        return reason
+    spec = parse_job(document, job)[0] if document else job.spec if job else None
+    return why_cannot_run(view, spec, services.gate.jobs.defaults.machine) if spec else ""
 
 
 async def _assign_secret_names(

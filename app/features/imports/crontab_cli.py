@@ -1,44 +1,30 @@
-"""The `chronosctl import crontab` command, which reports on an import line by line.
-
-The node imports the files. They are also read here, by the same importer, to show their lines
-without redaction and to allow a dry run without a node.
-"""
+"""The `chronosctl import crontab` command, which reports on an import line by line."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict
-from http import HTTPStatus
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
 from app.cli.files import encoding
-from app.cli.output import Output, OutputOption, show
+from app.cli.output import Output, OutputOption
 from app.cli.session import REFUSED as EXIT_REFUSED
 from app.cli.session import connected, manual_hint, print_notice
 from app.client.api import ApiClient
-from app.client.errors import ApiError, Unreachable
-from app.features.imports.calls import import_jobs, ssh_users
-from app.features.imports.crontab_files import machine_timezone, read_crontabs
-from app.features.imports.crontab_report import IMPORTED, report_lines, report_rows
+from app.config.machine import machine_timezone
+from app.features.imports.calls import ssh_users
+from app.features.imports.crontab_files import read_crontabs
+from app.features.imports.crontab_report import IMPORTED
+from app.features.imports.crontab_upload import print_report, send_crontabs
 from app.features.imports.importers.crontab.options import CrontabOptions
-from app.features.imports.importers.files import unpack_files
-from app.features.imports.importers.importer import ImportOptions, SourceJob, importers
+from app.features.imports.importers.importer import ImportOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import (
-    GONE,
     REFUSED,
-    ExistingJobs,
-    plan_import,
-    remarks_of,
 )
-from app.features.imports.report_documents import item_document
-from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import new_request_id
 
 
 def crontab(
@@ -146,6 +132,9 @@ def crontab(
         typer.Option("--dry-run", help="Report what would be imported, without creating anything."),
     ] = False,
     output: OutputOption = Output.TABLE,
+    cronie: Annotated[
+        bool, typer.Option("--cronie", help="Also read the files that only cronie runs.")
+    ] = False,
 ) -> None:
     """Import crontabs, creating one job for each line.
 
@@ -164,7 +153,10 @@ def crontab(
         runs_commands = place.is_specified or not (direct or url_template)
         root = file if machine else Path("/")
         zone = machine_timezone(root) if runs_commands or machine else timezone
+        if not (zone or given("timezone", timezone)):
+            raise _usage_error("--timezone", "cannot be read from etc/localtime", "name the zone")
         settings = CrontabOptions(
+            cronie=cronie,
             kind=None if system is None else "system" if system else "user",
             direct=direct,
             url_template=url_template,
@@ -184,36 +176,16 @@ def crontab(
             crontab=settings,
         )
         upload = read_crontabs(file, name, is_machine=machine)
-        files = unpack_files(upload.data, upload.name) if upload.data or not file.is_dir() else []
-        source_jobs = [*importers.get("crontab").read(files, options)]
-        params = {
-            **asdict(settings),
-            "name": upload.name,
-            "here": here,
-            "host": host,
-            "connection": place.connection,
-            "user": user,
-            "namespace": namespace,
-            "timezone": timezone,
-            "encoding": options.encoding,
-            "enabled": enable,
-            "overwrite": overwrite,
-            "dry_run": dry_run,
-        }
-        report = _import(client, upload.data, params, source_jobs, options)
-    rows = report_rows(upload, source_jobs, options.notes, report["items"])
-    show(rows, output, report_lines(rows))
-    for item in report["items"]:
-        if item["outcome"] == GONE and not upload.unreadable:  # else it may be in such a file
-            print_notice(f"the line of {item['job']} is not in these crontabs: {item['name']}")
-    for remark in report["remarks"]:
-        print_notice(remark)
-    if settings.default_timezone and runs_commands and source_jobs:
+        result = send_crontabs(
+            client, upload, options, enabled=enable, overwrite=overwrite, dry_run=dry_run
+        )
+    print_report(result, output)
+    if settings.default_timezone and runs_commands and result.source_jobs:
         print_notice(
             f"new jobs use the time zone of {'the' if machine else 'this'} machine, {zone} "
             "(change it with --timezone)"
         )
-    counts = Counter(row["outcome"] for row in rows)
+    counts = Counter(row["outcome"] for row in result.rows)
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
     print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
     if not enable and counts[IMPORTED] and not dry_run:
@@ -254,33 +226,3 @@ def _placement(
         hint = f"available SSH connections: {', '.join(users) or 'none'}"
         raise _usage_error("--connection", "is not the name of an SSH connection", hint)
     return JobPlacement(connection=ref, user=users[ref])
-
-
-def _import(
-    client: ApiClient,
-    data: bytes,
-    params: Mapping[str, Any],
-    source_jobs: Sequence[SourceJob],
-    options: ImportOptions,
-) -> Mapping[str, Any]:
-    """Return the node's report or, for a dry run without access to a node, a local one."""
-    try:
-        return import_jobs(client, "crontab", data, params, new_request_id())
-    except (ApiError, Unreachable) as error:
-        no_access = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
-        status = error.status if isinstance(error, ApiError) else None
-        if status == HTTPStatus.BAD_REQUEST and not source_jobs:
-            return {"items": [], "remarks": []}  # an empty crontab is no error for this command
-        if not params["dry_run"] or status not in (None, *no_access):
-            raise
-        print_notice(f"{error}; existing jobs were therefore not looked up")
-    items = plan_import(
-        "crontab",
-        source_jobs,
-        namespace=options.namespace,
-        enabled=False,
-        present=ExistingJobs(),
-        now=SystemClock().now_us(),
-    )
-    documents = [item_document(item, options.namespace, options.place, ()) for item in items]
-    return {"items": documents, "remarks": remarks_of(items)}

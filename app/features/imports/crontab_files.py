@@ -37,6 +37,7 @@ class Upload:
     paths: dict[str, str] = field(default_factory=dict)
     unreadable: dict[str, str] = field(default_factory=dict)
     subfolders: list[str] = field(default_factory=list)
+    is_file: bool = False
 
 
 def read_crontabs(path: Path, name: str, *, is_machine: bool) -> Upload:
@@ -49,7 +50,9 @@ def read_crontabs(path: Path, name: str, *, is_machine: bool) -> Upload:
         # A pipe such as <(crontab -l) has a different name each time.
         is_named = path.is_file() and not path.is_relative_to("/dev")
         name = name or (os.path.abspath(path) if is_named else str(STDIN))
-        return Upload(name, read_bytes(path, limits.IMPORT_SIZE.maximum), {name: str(path)})
+        return Upload(
+            name, read_bytes(path, limits.IMPORT_SIZE.maximum), {name: str(path)}, is_file=True
+        )
     if name:
         raise InvalidDocument([Problem("--name", "applies only to a single file", "leave it out")])
     if is_machine and not (path / "etc").is_dir():
@@ -111,14 +114,3 @@ def _reason(error: OSError | InvalidDocument) -> str:
     if isinstance(error, InvalidDocument):
         return error.problems[0].reason
     return f"cannot be read: {error.strerror}"
-
-
-def machine_timezone(root: Path) -> str:
-    """Return the time zone of the machine whose root directory is `root`, or UTC if unknown."""
-    _, separator, name = os.path.realpath(root / "etc/localtime").rpartition("/zoneinfo/")
-    if separator:
-        return name
-    try:
-        return (root / "etc/timezone").read_text(errors="replace").strip() or "UTC"
-    except OSError:
-        return "UTC"

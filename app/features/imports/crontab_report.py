@@ -53,6 +53,7 @@ def report_rows(
                 id=item["job_id"] if is_new else None,
                 location=item["location"] or None,
                 runs_as=item["runs_as"] or None,
+                obstacle=item.get("obstacle", ""),
             )
         )
     return sorted(rows, key=itemgetter("file", "line"))
@@ -74,6 +75,7 @@ def _row(file: str, outcome: str, **fields: Any) -> Row:
         "differs": [],
         "location": None,
         "runs_as": None,
+        "obstacle": "",
         **fields,
     }
 
@@ -101,3 +103,5 @@ def _row_lines(row: Row) -> Iterator[str]:
         user = f" as {row['user']}" if row["user"] else ""
         yield f"{_INDENT}runs{user}: {row['command']}"
     yield from (f"{_INDENT}{text}" for text in (reason, *row["notes"]) if text)
+    if row["obstacle"]:
+        yield f"{_INDENT}cannot run: {row['obstacle']}"

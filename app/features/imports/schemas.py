@@ -83,6 +83,8 @@ class ImportedThing(ResponseModel):
     """Where the job's command runs. Empty if the job is not a command."""
     runs_as: NotRequired[Annotated[str, Field(default="")]]
     """The user that the job's command runs as."""
+    obstacle: NotRequired[Annotated[str, Field(default="")]]
+    """For a crontab line, why its job would not run once it is enabled."""
     job_id: NotRequired[Annotated[str | None, Field(default=None)]]
     """The ID of the job. Null if it does not exist, as in a dry run."""
 

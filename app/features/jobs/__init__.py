@@ -20,6 +20,7 @@ FEATURE = Feature(
     public_paths=("/internal/slot-wait",),
     commands=(
         Command("job", "cli:app", Heading.OPERATE),
+        Command("status", "status_cli:status", Heading.OPERATE),
         Command("job bulk", "bulk_cli:app", aliases=("bulk",)),
     ),
     pages=("editor", "job", "job_text", "jobs", "upcoming"),

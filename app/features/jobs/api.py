@@ -35,7 +35,7 @@ from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.executions.queries import catch_up
-from app.features.jobs.documents import add_recent_runs, dry_run_job, job_model
+from app.features.jobs.documents import add_compact_forms, add_recent_runs, dry_run_job, job_model
 from app.features.jobs.schemas import (
     Batch,
     Created,
@@ -109,11 +109,15 @@ async def list_jobs(
     cursor: Cursor = None,
     offset: Offset = 0,
     health: Annotated[HealthName | None, Query(description="Only jobs in this state.")] = None,
+    host: Annotated[
+        str, Query(description="Only commands for workers with this label `host`.")
+    ] = "",
+    compact: Annotated[bool, Query(description="Add the field `compact` to each job.")] = False,
 ) -> Reply[Jobs]:
     """List jobs with optional filters. The default order is by namespace and name."""
     services = services_of(request)
     has_health = _health_filter(services.view, services.clock.now_us(), health, failing)
-    predicate = _filter(namespace, enabled, has_health, tag or [], q)
+    predicate = _filter(namespace, enabled, has_health, tag or [], q, host)
     after: SortKey | None = None
     if cursor is not None:
         kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
@@ -130,6 +134,10 @@ async def list_jobs(
         _page, services.view, predicate, sort, after, limit, offset
     )
     job_documents = [cast(ListedJob, job_model(services, job)) for _, job in page]
+    if compact:
+        await run_in_threadpool(
+            add_compact_forms, services, [job for _, job in page], job_documents
+        )
     if recent:
         await run_in_threadpool(
             add_recent_runs, services, [job for _, job in page], job_documents, recent
@@ -211,11 +219,17 @@ def _filter(
     has_health: Callable[[StoredJob], bool] | None,
     tags: list[str],
     q: str | None,
+    host: str,
 ) -> Callable[[StoredJob], bool] | None:
     """Return a predicate for the job list's filters, or None if there are no filters."""
     pairs = parse_tag_filters(tags)
     terms = q.casefold().split() if q else []
-    if namespace is None and enabled is None and has_health is None and not pairs and not terms:
+    if (
+        namespace is None
+        and enabled is None
+        and has_health is None
+        and not (pairs or terms or host)
+    ):
         return None
 
     def wanted(job: StoredJob) -> bool:
@@ -224,6 +238,8 @@ def _filter(
         if enabled is not None and job.enabled is not enabled:
             return False
         if has_health is not None and not has_health(job):
+            return False
+        if host and all(f"host={host}" not in part.labels for part in job.spec.parts):
             return False
         job_tags = job.spec.tags
         for key, value in pairs:

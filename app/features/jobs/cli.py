@@ -13,10 +13,11 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.documents import read_jobs, reference
 from app.cli.listing import Listing, list_command
-from app.cli.options import DocumentNamespace, JobArgument, JobsInNamespace, Wait
+from app.cli.options import DocumentNamespace, JobArgument, JobsInNamespace, JobsOnHost, Wait
 from app.cli.output import Output, OutputOption, fields, rows, show, write
-from app.cli.session import REFUSED, connected, for_each
+from app.cli.session import REFUSED, connected, for_each, print_notice
 from app.cli.times import TIME
+from app.client.job_targets import host_of
 from engine.core.english import SHORT_WEEKDAYS
 
 if TYPE_CHECKING:
@@ -82,6 +83,7 @@ def list_jobs(
             help=("Sort by name, next_run, last_run or created_at. A leading - reverses the order.")
         ),
     ] = "name",
+    host: JobsOnHost = None,
 ) -> None:
     """List jobs."""
     filters: dict[str, Any] = {
@@ -92,8 +94,14 @@ def list_jobs(
         "tag": tag,
         "q": q,
         "sort": sort,
+        "host": host,
     }
-    listing.show(listing.client.jobs.list(limit=listing.page_size, **filters), "jobs", COLUMNS)
+    listing.show(listing.client.jobs.list(limit=listing.page_size, **filters), "jobs", _table)
+
+
+def _table(jobs: list[Any]) -> list[str]:
+    columns = (*COLUMNS, "host") if any(map(host_of, jobs)) else COLUMNS
+    return rows([job | {"host": host_of(job) or None} for job in jobs], columns)
 
 
 @app.command()
@@ -139,6 +147,11 @@ def create(
             ids = client.jobs.create_batch({"jobs": new_jobs})["ids"]
             jobs = jobs_of(client, ids)
     show(jobs, output, (f"{reference(job)} created ({job['id']})" for job in jobs))
+    if any(
+        not job["enabled"] and "enabled" not in new
+        for job, new in zip(jobs, new_jobs, strict=False)
+    ):
+        print_notice("a job is disabled unless it has enabled: true; run chronosctl job enable JOB")
 
 
 @app.command()

@@ -41,6 +41,15 @@ def edit_effect(
     return cast(EditEffect, effect_document(effect_of(current, fires, now_us)))
 
 
+def add_compact_forms(
+    services: Services, jobs: Sequence[StoredJob], listed: Sequence[ListedJob]
+) -> None:
+    from engine.model.jobs.compact_form import compact_document  # only exports need it
+
+    for job, entry in zip(jobs, listed, strict=True):
+        entry["compact"] = compact_document(job, services.gate.jobs.defaults)
+
+
 def add_recent_runs(
     services: Services, jobs: Sequence[StoredJob], listed: Sequence[ListedJob], most: int
 ) -> None:

@@ -90,7 +90,7 @@ class DeclaredInput(ResponseModel):
 
 
 class JobDocument(ResponseModel):
-    """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
+    """The user-editable fields of a job. Set one of `command`, `url`, `webhook` and `dispatch`."""
 
     name: str
     """The job's name, unique within its namespace."""
@@ -122,6 +122,14 @@ class JobDocument(ResponseModel):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or moved to
     the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[
@@ -189,6 +197,12 @@ class JobDocument(ResponseModel):
     metrics: NotRequired[Annotated[dict[str, str | dict[str, str]], Field(default={})]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number."""
+    as_cron: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy` while
+    its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[Annotated[bool | str, Field(default=False)]]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[
@@ -267,6 +281,8 @@ class ListedJob(Job):
     """A summary in plain English."""
     recent_runs: NotRequired[Annotated[list[RecentRun], Field(default=[])]]
     """The job's latest runs, oldest first."""
+    compact: NotRequired[dict[str, Any]]
+    """The job's document without its default values."""
 
 
 class Jobs(ResponseModel):

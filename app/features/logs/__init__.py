@@ -1,6 +1,6 @@
 """The logs of runs: reading and searching them, copying them between nodes, and deleting them."""
 
-from app.feature import Command, Feature, Routes, Service
+from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
     requires=("executions",),
@@ -17,6 +17,7 @@ FEATURE = Feature(
     ),
     public_paths=("/internal/logs", "/internal/logs/piece"),
     commands=(
+        Command("logs", "cli:logs", Heading.OPERATE),
         Command("run logs", "cli:logs"),
         Command("execution output", "cli:logs", hidden=True),
     ),

@@ -60,6 +60,7 @@ class Alert(NamedTuple):
         losses: see `AffectedJob`.
         work: see `AffectedJob`.
         is_over: it reports that the job's problem has ended, which the state does not show.
+        mail_output: it reports what a run printed, to the recipients that the job names.
     """
 
     kind: AlertKind
@@ -82,6 +83,7 @@ class Alert(NamedTuple):
     blocked_by: tuple[JobId, ...] = ()
     work_us: Instant = 0
     has_other_cause: bool = False
+    mail_output: str | bool = False
 
 
 def job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any) -> Alert:

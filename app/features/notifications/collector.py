@@ -18,6 +18,7 @@ from app.features.notifications.alerts import (
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.run_alerts import (
     loss_alert,
+    output_alert,
     rollback_alert,
     success_alert,
     warning_alert,
@@ -105,6 +106,8 @@ class AlertCollector:
             self._follow(self._view.incidents())
         for event in committed.events:
             # Compare exact types, for speed.
+            if type(event) is ExecutionEnded and event.job.spec.mail_output and _has_output(event):
+                self._remember(output_alert(event, committed.at), committed.index)
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
                 if self._streaks:
                     self._streaks.end(event.job.id)
@@ -244,6 +247,10 @@ class AlertCollector:
             if (index > alerted_index if alerted_index else alert.observed_at >= now - FRESH_US)
         ]
         return news[0].number if news else number, alerts
+
+
+def _has_output(event: ExecutionEnded) -> bool:
+    return event.result is not None and bool(event.result.response)
 
 
 def _is_wanted(success: ExecutionEnded, rules: Sequence[Rule]) -> bool:

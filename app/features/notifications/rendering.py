@@ -107,12 +107,13 @@ class MessageRenderer:
         )
         rows = self._job_rows() | self._run_rows(facts) | self._time_rows()
         new_lines = facts.new_lines and f"(new since the last success)\n{facts.new_lines}"
+        mail_to = incident.mail_output if isinstance(incident.mail_output, str) else ""
         layout = Layout(
             lead,
             rows=[(label, text) for label, text in rows.items() if text],
             links=[(label, url) for label, url in self._links(answer) if url],
             command=self._outstanding.command,
-            output=new_lines or facts.output,
+            output=facts.excerpt if mail_to else new_lines or facts.output,
         )
         prefix = "" if self._is_success else TITLE_PREFIXES[message.news]
         chats = self._view.resources("chat") if incident.is_open else ()
@@ -124,7 +125,9 @@ class MessageRenderer:
             news=message.news,
             title=prefix + self._subject(),
             text=layout.text(),
-            html=layout.html(prefix + incident.title, is_good_news=self._is_over),
+            html=layout.html(
+                prefix + incident.title, is_good_news=self._is_over and not incident.mail_output
+            ),
             link=link,
             document=self._document(facts, link),
             answer=answer,
@@ -132,6 +135,7 @@ class MessageRenderer:
             output=layout.output,
             job_name="" if self._is_success else job_name_of(self._view, incident),
             predates_keys=not (incident.first_us or self._is_success),
+            recipients=tuple(mail_to.replace(",", " ").split()),
             links=tuple(url for _, url in layout.links),
         )
 
@@ -258,6 +262,7 @@ class MessageRenderer:
 
     def _document(self, facts: RunFacts, link: str) -> Document:
         incident, run = self._incident, facts._asdict()
+        del run["excerpt"]
         shared = {
             "message_id": self._message.id,
             "link": link,
@@ -266,7 +271,7 @@ class MessageRenderer:
         }
         if self._is_success:
             return shared | {
-                "event": "run.succeeded",
+                "event": "run.printed" if incident.mail_output else "run.succeeded",
                 "title": incident.title,
                 "job": incident.job_name,
                 "execution_id": incident.execution_id,

@@ -24,6 +24,7 @@ from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import AttemptOutcome, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
+from engine.model.targets import is_login
 from engine.model.workflows.workflow import is_step
 from engine.state.event_documents import approximate_duration
 from engine.state.messages.canaries import CanaryEnded
@@ -224,6 +225,19 @@ def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
         observed_at=seen_us,
         cause=f"the run took {took}",
         execution_id=run.id,
+    )
+
+
+def output_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
+    """Build the notice with what a run printed. Only commands may choose their own recipients."""
+    job, error = event.job, event.result.error if event.result else ""
+    notice = success_alert(event, seen_us)
+    host = f" on {event.execution.node}" if job.spec.labels else ""
+    return notice._replace(
+        key=f"output:{event.execution.id}",
+        title=f"Output of {name_of(job)}{host}",
+        cause=f"the run failed: {error}" if error else notice.cause,
+        mail_output=job.spec.mail_output if is_login(job.spec.target) else True,
     )
 
 

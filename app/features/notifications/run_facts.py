@@ -12,6 +12,7 @@ from app.features.logs.new_lines import find_new_lines
 from app.features.notifications.excerpts import (
     HISTORY_WAIT_S,
     output_tail,
+    printable,
     recorded_output,
     shown_command,
     shown_url,
@@ -43,6 +44,7 @@ class RunFacts(NamedTuple):
         entry: its index in the fan-out of the workflow's `step`.
         output: the end of its output or response.
         new_lines: the last of the log lines that recent successful runs did not have.
+        excerpt: all the output that the run stores, which only an email has room for.
     """
 
     job: str = ""
@@ -57,6 +59,7 @@ class RunFacts(NamedTuple):
     entry: int | None = None
     output: str = ""
     new_lines: str = ""
+    excerpt: str = ""
 
 
 async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
@@ -95,6 +98,7 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         step=part.node if part else "",
         entry=part.item if part and part.item >= 0 else None,
         output=output_tail(recorded_output(run["attempts_detail"])),
+        excerpt=printable(recorded_output(run["attempts_detail"])),
         new_lines=output_tail("\n".join(line["text"] for line in new_lines)),
     )
 

@@ -85,6 +85,7 @@ class NotificationContent(NamedTuple):
         predates_keys: an earlier release opened the incident, without giving Apprise its ID.
         attachments: files for the channels that can carry them.
         html: `text` as an HTML document, or "".
+        recipients: replace those of an email channel. A name without a domain stands for them.
     """
 
     id: str
@@ -103,6 +104,7 @@ class NotificationContent(NamedTuple):
     attachments: tuple[Attachment, ...] = ()
     html: str = ""
     predates_keys: bool = False
+    recipients: tuple[str, ...] = ()
 
     @property
     def operation(self) -> Operation:

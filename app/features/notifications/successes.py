@@ -1,4 +1,4 @@
-"""Plans the notifications about successful runs.
+"""Plans the notifications about successful runs, and about what runs printed.
 
 Their messages are stored in an incident that is never open, so that they are retried like others.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.features.notifications.alerts import (
     Alert,
@@ -15,8 +15,9 @@ from app.features.notifications.alerts import (
 from app.features.notifications.on_call_services import takes_only_alerts
 from app.features.notifications.routing import Router
 from app.features.notifications.rules import Rule
+from app.writes.job_checks import mail_channels
 from engine.core.ids import Instant, incident_id
-from engine.model.incident import Incident, NotificationReason
+from engine.model.incident import AlertKind, Incident, NotificationReason
 from engine.state.view import View
 
 
@@ -46,8 +47,15 @@ def success_records(
             execution_id=alert.execution_id,
             namespace=alert.namespace,
             job_name=f"{alert.namespace}/{alert.job.name}",
+            mail_output=alert.mail_output or UNSET,
         )
-        channels = usable & {channel for _, channel in router.routes(alert.job, alert.kind)}
+        routes = router.routes(alert.job, alert.kind)
+        if alert.mail_output:
+            routes = Router(view, rules, now).routes(alert.job, AlertKind.FAILED)
+        channels = usable & {channel for _, channel in routes}
+        if isinstance(alert.mail_output, str):
+            servers = mail_channels(view, alert.namespace)
+            channels = {*sorted(servers, key=lambda key: key not in channels)[:1]}
         # A message of type RESOLVED does not page anyone.
         messages = [
             record.message(key, NotificationReason.RESOLVED, now) for key in sorted(channels)

@@ -13,7 +13,7 @@ from engine.core.failure_text import beyond_error
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import expand, sql
-from engine.model.jobs.health import Health
+from engine.model.jobs.health import Health, LastRun
 from engine.model.runs.execution import Status
 from engine.model.runs.log_text import mask
 
@@ -48,7 +48,7 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
     failing = [
         (loss.fire_us if (loss := view.loss(job.id)) else last.scheduled_us, job, last)
         for job in view.failing_jobs(now)
-        if (last := view.last_run(job.id))
+        if (last := view.last_run(job.id) or LastRun(now, Status.PENDING))
     ]
     rows: list[Row] = []
     for scheduled_us, job, last in nlargest(GROUPED_MAX, failing, key=itemgetter(0)):
@@ -76,6 +76,11 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
         runs[job_id]["failing_since"] = rfc3339(first_us)
     unknown = {"execution_id": "", "error_line": "", "cause": ""}
     rows = [row | runs.get(row["job_id"], unknown) for row in rows]
+    for row in rows:
+        late = view.job(row["job_id"]) if row["job_id"] in missed else None
+        if late and (run := view.stalled_run(late, now)):
+            cause = f"waits for {run.waits_for}"
+            row |= {"execution_id": run.id, "error_line": cause, "cause": cause}
     return {
         "failing": rows[:FAILING_MAX],
         "causes": group_by_cause(rows),

@@ -5,6 +5,7 @@ They work on documents of every kind.
 
 from __future__ import annotations
 
+import json
 import sys
 from functools import partial
 from pathlib import Path
@@ -19,9 +20,18 @@ from app.cli.differences import difference
 from app.cli.documents import FileDocument, read_files, reference
 from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.listing import InNamespace, Limit, ListFormat, Listing
-from app.cli.options import DocumentNamespace, DryRun
+from app.cli.options import DocumentNamespace, DryRun, Yes
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
-from app.cli.session import REFUSED, WRONG_USAGE, connected, for_each, print_warning, refuse
+from app.cli.session import (
+    REFUSED,
+    WRONG_USAGE,
+    confirm,
+    connected,
+    for_each,
+    print_notice,
+    print_warning,
+    refuse,
+)
 from app.client.api import ApiClient
 from app.client.documents import name_of
 from app.features.calendars.schemas import CalendarRequest
@@ -79,15 +89,34 @@ def apply(
     secrets: Secrets = None,
     dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
+    prune: Annotated[
+        bool,
+        typer.Option(
+            "--prune",
+            help="Also delete the other jobs of the documents' namespaces, after a preview.",
+        ),
+    ] = False,
+    host: Annotated[str | None, typer.Option(help="Prune only the jobs of this host.")] = None,
+    yes: Yes = False,
 ) -> None:
     """Create or update jobs and resources from documents. All are validated first.
 
     A field such as `kind: rota` gives each document's kind. With --dry-run, exits with code 1 if
     anything would change.
     """
+    if host and not prune:
+        raise typer.BadParameter("needs --prune", param_hint="--host")
     with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
         entries = _read(file, namespace, secrets)
-        results = sorted(apply_all(client, entries, dry_run=dry_run), key=is_job)
+        surplus = _surplus_jobs(client, entries, host) if prune else []
+        if surplus and not (dry_run or yes):
+            print_notice("\n  ".join(["these jobs are not in the documents:", *surplus]))
+            confirm("Apply the documents, and delete these jobs?", yes=yes)
+        results: list[Any] = sorted(apply_all(client, entries, dry_run=dry_run), key=is_job)
+        for name in surplus:
+            if not dry_run:
+                client.jobs.delete(name)
+            results.append({"kind": "job", "name": name, "result": "deleted"})
         calendars: list[Any] = [_fields(entry) for entry in entries if _kind(entry) == "calendar"]
         for calendar in calendars:
             for warning in client.calendars.create(calendar, dry_run=True).get("warnings", ()):
@@ -95,6 +124,18 @@ def apply(
     show(results, output, rows(results, ("kind", "name", "result")))
     if dry_run:
         exit_if_changed(context, results, REFUSED)
+
+
+def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:
+    """Return the jobs to prune, each before those that it refers to."""
+    kept = {row["name"] for row in apply_all(client, entries, dry_run=True) if is_job(row)}
+    jobs: list[Any] = [
+        job
+        for namespace in sorted({name.partition("/")[0] for name in kept})
+        for job in client.jobs.list(namespace=namespace, host=host)
+        if reference(job) not in kept
+    ]
+    return [reference(jobs[index]) for index in reversed(creation_order(jobs))]
 
 
 def diff(
@@ -229,15 +270,35 @@ def explain(
             help="The kind or field to describe. By default, all kinds are listed.",
         ),
     ] = None,
+    schema: Annotated[
+        bool, typer.Option("--schema", help="Print the JSON Schema of jobs, for editors.")
+    ] = False,
 ) -> None:
     """List the kinds of documents, or describe a kind or one of its fields.
 
     For example: job.dispatch.nats.subject
     """
+    if schema and kind not in (None, "job", "jobs"):
+        raise typer.BadParameter("is available only for job", param_hint="--schema")
     try:
-        write("\n".join(explanation(kind)))
+        write(job_schema() if schema else "\n".join(explanation(kind)))
     except UnknownKindOrField as error:
         refuse(str(error), WRONG_USAGE)
+
+
+def job_schema() -> str:
+    """Return the JSON Schema of a job's document, as people write it."""
+    schema = TypeAdapter(JobDocument).json_schema()
+    fields = schema["properties"]
+    fields["kind"] = {"const": "job"}
+    fields["dependencies"]["anyOf"].append({"type": "array", "items": {"type": "string"}})
+    fields["command"]["anyOf"] = [{"type": "string"}, {"$ref": "#/$defs/Command"}]
+    rules = {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "additionalProperties": False,
+        "anyOf": [{"required": [name]} for name in ("command", "url", "webhook", "dispatch")],
+    }
+    return json.dumps(schema | rules, indent=1)
 
 
 def explanation(kind: str | None) -> list[str]:

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from http import HTTPStatus
 from typing import Annotated, Any, Final
 
 import typer
 
 from app.cli.listing import InNamespace
+from app.cli.options import JobsOnHost
 from app.cli.output import Output, rows, show
 from app.cli.session import REFUSED, connected, print_warning
 from app.client.api import ApiClient
@@ -19,9 +21,10 @@ from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError
 from app.features.resources.redacted import exposed_fields, redacted_fields
 from app.features.resources.stored import PLURALS, Document, is_global, list_documents
-from app.formats.document import write_yaml
+from app.formats.document import write_compact_yaml, write_yaml
 from engine.model.kinds import KINDS, READ_ONLY
 from engine.model.workflows.workflow_document import as_workflow
+from engine.timing.parse import depends_on_job_id
 
 LEFT_OUT: Final = {
     "key": "API keys, because their values are not stored; create new ones",
@@ -37,7 +40,7 @@ INCOMPLETE: Final = {
 }
 """What another cluster lacks after it has applied the documents of a kind or a protocol."""
 _COMPUTED: Final = {
-    "job": (*SET_BY_CHRONOS, "recent_runs"),
+    "job": (*SET_BY_CHRONOS, "recent_runs", "compact"),
     "calendar": (*READ_ONLY, "closed", "spans", "through", "events", "warnings", "jobs"),
     "query": (*READ_ONLY, "owner", "built_in"),
     "template": (),
@@ -49,6 +52,13 @@ def export(
     context: typer.Context,
     namespace: InNamespace = None,
     output: Annotated[Output, typer.Option("-o", "--output", help="Output format.")] = Output.YAML,
+    compact: Annotated[
+        bool, typer.Option("--compact", help="Only the fields that differ from their defaults.")
+    ] = False,
+    jobs: Annotated[
+        bool, typer.Option("--jobs", help="Only jobs and workflows, as for a Git repository.")
+    ] = False,
+    host: JobsOnHost = None,
 ) -> None:
     """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
 
@@ -56,22 +66,34 @@ def export(
     left out. Exits with code 1 if a kind could not be read.
     """
     documents: list[Document] = []
+    printed: list[Document] = []
     notes, failures = [], []
     with connected(context) as client:
         for kind, plural in PLURALS.items():
             if kind == "workflow" or (namespace and is_global(plural)):
                 continue  # workflows are listed with the jobs
+            if (jobs or host) and kind != "job":
+                continue
             try:
-                found = [
-                    _as_written(kind, item) for item in list_documents(client, plural, namespace)
-                ]
+                if kind == "job":
+                    found = _jobs(client, namespace, host, compact=compact)
+                else:
+                    found = [*list_documents(client, plural, namespace)]
             except ApiError as error:
                 if not error.is_forbidden:
                     raise
                 failures.append(f"not exported: {plural}, because {error.message}")
                 continue
             if kind not in LEFT_OUT:
-                documents += found
+                documents += [_as_written(kind, item) for item in found]
+                printed += [
+                    _as_written(kind, _compact(kind, item) if compact else item) for item in found
+                ]
+                notes += [
+                    f"on another cluster, {item['name']} is not paused"
+                    for item in found
+                    if kind == "job" and item.get("paused")
+                ]
             elif found:
                 notes.append(f"not exported: {LEFT_OUT[kind]} ({len(found)})")
         failures += _unknown_kinds(client)
@@ -79,14 +101,53 @@ def export(
         notes.append("not exported: what belongs to the whole cluster, such as calendars")
     notes += [*failures, *_notes(documents)]
     if output is Output.YAML:
+        write = write_compact_yaml if compact else write_yaml
         sys.stdout.writelines(f"# {note}\n" for note in notes)
-        sys.stdout.writelines(f"---\n{write_yaml(document)}" for document in documents)
+        sys.stdout.writelines(f"---\n{write(document)}" for document in printed)
     else:
-        show(documents, output, rows(documents, ("kind", "namespace", "name")))
+        show(printed, output, rows(documents, ("kind", "namespace", "name")))
     for note in notes:
         print_warning(note)
     if failures:
         raise typer.Exit(REFUSED)
+
+
+def _jobs(
+    client: ApiClient, namespace: str | None, host: str | None, *, compact: bool
+) -> list[Any]:
+    """Return the jobs. Those whose fire times derive from their ID get it as their seed."""
+    jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=compact or None)]
+    seeded = [job for job in jobs if depends_on_job_id(job["schedule"])]
+    if seeded and _accepts_seeds(client):
+        for job in seeded:
+            job.get("compact", job).setdefault("schedule_seed", job["id"])
+    return jobs
+
+
+def _accepts_seeds(client: ApiClient) -> bool:
+    """Return whether the node knows `schedule_seed`, which came with the parameter `compact`."""
+    try:
+        client.jobs.list(compact=True, limit=1).first()
+    except ApiError as error:
+        if error.status != HTTPStatus.BAD_REQUEST:
+            raise
+        return False
+    return True
+
+
+def _compact(kind: str, item: Document) -> Document:
+    if kind not in KINDS:
+        return dict(item.get("compact", item))
+    fields = KINDS[kind].spec.model_fields
+    # A default that is not empty stays, because stating it can have a meaning of its own.
+    empty = {
+        name
+        for name, field in fields.items()
+        if not field.get_default(call_default_factory=True)
+        and field.default is not None
+        and not field.is_required()
+    }
+    return {name: value for name, value in item.items() if value or name not in empty}
 
 
 def _as_written(kind: str, item: Any) -> Document:

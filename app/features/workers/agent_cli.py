@@ -65,7 +65,7 @@ Concurrency = Annotated[
         "--concurrency",
         min=1,
         show_default=str(CONCURRENCY),
-        help="Maximum number of commands to run concurrently.",
+        help="Maximum number of commands at once. The default does not limit as_cron jobs.",
     ),
 ]
 Places = Annotated[int, typer.Option("--places", min=1, hidden=True)]
@@ -132,6 +132,7 @@ def worker(
         discovers_nodes=discover_nodes or (bool(joined) and not node),
         api_key=joined.get("api_key") or key,
         slots=concurrency or places,
+        limits_all=bool(concurrency) or places != CONCURRENCY,
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
         config=allowed,

@@ -43,6 +43,7 @@ from app.features.workers.wiring import worker_service
 from app.features.workers.writes import WorkerWrites
 from engine.core import limits
 from engine.core.clock import rfc3339
+from engine.model.machine import Machine
 from engine.model.runs.execution import Execution
 from engine.state.view import View
 from engine.state.worker_registry import SILENCE_US, Worker
@@ -76,6 +77,7 @@ async def list_workers(request: Request) -> Reply[Workers]:
 def _worker_document(
     view: View, worker: Worker, running: int, runs: list[Execution]
 ) -> WorkerStatus:
+    machine = worker.machine or Machine()
     return {
         "name": worker.name,
         "labels": dict(label.split("=", 1) for label in worker.labels),
@@ -86,6 +88,11 @@ def _worker_document(
         "runs": [_run_document(view, run) for run in islice(runs, RUNS_SHOWN)],
         "since": rfc3339(worker.since_us),
         "last_heard": rfc3339(worker.heard_us),
+        "users": [*machine.users],
+        "modes": [*machine.modes],
+        "timezone": machine.timezone,
+        "booted_at": rfc3339(machine.booted_us or None),
+        "boot_id": machine.boot_id,
     }
 
 
@@ -120,6 +127,7 @@ async def register_worker(request: Request, name: str, key: Key) -> Reply[Regist
             labels=registration.labels,
             version=registration.version,
             places=registration.places,
+            machine=registration.machine,
             actor=actor_of(request),
             request_id=key,
         )

@@ -21,7 +21,10 @@ app = typer.Typer(
     no_args_is_help=True,
 )
 
-COLUMNS: Final = ("name", "state", "labels", "running", "last_heard", "version")
+COLUMNS: Final = (
+    *("name", "state", "labels", "running", "last_heard", "version"),
+    *("users", "modes", "timezone", "booted_at"),
+)
 
 
 @app.command("list")

@@ -5,10 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 import msgspec
+from msgspec import UNSET, UnsetType
 
 from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, Ran
 from engine.logs.store import Piece
+from engine.model.machine import Machine
 
 CLAIM_MAX: Final = 500
 REPORT_MAX: Final = 500
@@ -30,6 +32,7 @@ class Register(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     labels: dict[str, str]
     version: str = ""
     places: int = 1
+    machine: Machine | UnsetType = UNSET
 
 
 class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -38,6 +41,7 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     `turn` numbers the worker's claims. A claim whose response was lost is repeated with the same
     number. `holds` lists the attempts that the worker is running, as of Raft log entry `index`. A
     claim that holds attempts, requests none and does not wait renews the leases of those attempts.
+    One that requests none but waits gets the runs that need no slot.
     """
 
     session: str

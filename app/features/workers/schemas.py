@@ -38,6 +38,12 @@ class Worker(ResponseModel):
     """The first of the worker's current runs that you are allowed to see."""
     since: str | None
     last_heard: str | None
+    users: NotRequired[list[str]]
+    """Whom commands may run as. This and the following are empty for an outdated worker."""
+    modes: NotRequired[list[str]]
+    timezone: NotRequired[str]
+    booted_at: NotRequired[str | None]
+    boot_id: NotRequired[str]
 
 
 class MissingWorker(ResponseModel):
@@ -63,6 +69,7 @@ class WorkerDocument(ApiModel):
     labels: dict[str, str]
     version: str = ""
     places: int = 1
+    machine: dict[str, Any] = Field({}, description="Its users, modes, time zone and boot.")
 
 
 class Registered(ResponseModel):

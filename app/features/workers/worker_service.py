@@ -13,7 +13,14 @@ from typing import Final
 import structlog
 from msgspec import structs
 
-from app.features.workers.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
+from app.features.workers.exchange import (
+    CLAIM_MAX,
+    Claim,
+    ClaimResponse,
+    FinishedCommand,
+    HeldAttempt,
+    Report,
+)
 from app.node.event_stream import Follower
 from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
@@ -145,11 +152,7 @@ class WorkerService:
                 if worker is not None and is_it:
                     # another node claimed further, and its response was lost
                     turn = max(turn, worker.turn)
-                if (
-                    worker is None
-                    or not is_it
-                    or self._should_claim(worker, turn, asked.most, actor)
-                ):
+                if worker is None or not is_it or self._should_claim(worker, turn, asked, actor):
                     if is_disconnected is not None and await is_disconnected():
                         return ClaimResponse(self._view.applied_index, turn)
                     lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
@@ -167,7 +170,7 @@ class WorkerService:
                 if left_us <= 0 or not await follower.wait(left_us / 1e6):
                     return ClaimResponse(self._view.applied_index, turn)
 
-    def _should_claim(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
+    def _should_claim(self, worker: Worker, turn: int, claim: Claim, actor: str) -> bool:
         """Return whether a worker's request for runs needs to be written to the Raft log.
 
         It does if it would get runs, repeat a lost response or update the worker's namespaces.
@@ -175,7 +178,13 @@ class WorkerService:
         namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
         is_repeated = worker.turn == turn and bool(worker.given)
         is_outdated = namespaces != worker.scope and self._view.rules().records_worker_namespaces
-        return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
+        if not (claim.most or (claim.wait_s and worker.machine)):
+            return False
+        return (
+            is_repeated
+            or is_outdated
+            or self._view.has_work(worker, namespaces, is_full=not claim.most)
+        )
 
     def _claim_limit(self, name: str, free_slots: int) -> int:
         """Limit a claim to the worker's share, unless the others seem to have stopped claiming."""
@@ -190,11 +199,14 @@ class WorkerService:
     ) -> tuple[list[ExecutionId], tuple[Order, ...]]:
         """Claim runs for a worker, and return their IDs and the instructions to send to it."""
         namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
+        worker = self._view.worker(name)
+        is_full = bool(claim.wait_s and not claim.most and worker and worker.machine)
         command = ClaimAttempts(
             worker=name,
             session=claim.session,
             turn=turn,
-            most=self._claim_limit(name, claim.most),
+            most=CLAIM_MAX if is_full else self._claim_limit(name, claim.most),
+            is_full=is_full,
             namespaces=tuple(sorted(namespaces.names)),
             others=namespaces.others,
             restrictions=self._view.worker_restrictions(self._clock.now_us()),

@@ -6,6 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+import msgspec
+from msgspec import UNSET, UnsetType
 from pydantic import ValidationError
 
 from app.writes.gate import Gate
@@ -13,10 +15,12 @@ from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
+from engine.model.machine import Machine
 from engine.model.targets.command import Command
 from engine.model.validation.checked import problem_of
 from engine.state.messages.workers import RegisterWorker
 
+_MACHINE_BYTES_MAX: Final = 64 << 10
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
@@ -25,6 +29,7 @@ class WorkerWrites:
 
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
+        self._view = gate.view
 
     async def register(
         self,
@@ -36,6 +41,7 @@ class WorkerWrites:
         places: int,
         actor: str,
         request_id: str,
+        machine: Machine | UnsetType = UNSET,
     ) -> None:
         """Register a process as the worker with the given name.
 
@@ -54,6 +60,8 @@ class WorkerWrites:
             problems.append(
                 Problem("places", f"{places} is not a valid number of concurrency slots", hint)
             )
+        if machine and len(msgspec.json.encode(machine)) > _MACHINE_BYTES_MAX:
+            problems.append(Problem("machine", "is too large", "allow all users with *"))
         if not labels:
             problems.append(Problem("labels", "are missing", "host=db1"))
         try:  # labels that are invalid in a job could never be selected
@@ -68,6 +76,7 @@ class WorkerWrites:
             labels=tuple(sorted(f"{key}={value}" for key, value in labels.items())),
             version=version[:40],
             places=places,
+            machine=machine if self._view.rules().knows_machines else UNSET,
             namespaces=tuple(sorted(scope.names)),
             others=scope.others,
         )

@@ -1795,6 +1795,8 @@ class AsyncImports(AsyncAsking):
         timeout: str | None = None,
         window: str | None = None,
         default_timezone: str | None = None,
+        cronie: bool | None = None,
+        upgrade: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
         """Import jobs from another scheduler's export, all in one step.
@@ -1825,6 +1827,8 @@ class AsyncImports(AsyncAsking):
             window: For crontabs: how long after its fire time each job may start.
             default_timezone: For crontabs: like `timezone`, but jobs from an earlier import keep
                 their zone.
+            cronie: For crontabs: read folders as cronie does.
+            upgrade: For crontabs: give existing jobs `as_cron` and `mail_output` too.
         """
         result: types.ImportReport = await self._asks(
             "POST",
@@ -1849,6 +1853,8 @@ class AsyncImports(AsyncAsking):
                 "timeout": timeout,
                 "window": window,
                 "default_timezone": default_timezone,
+                "cronie": cronie,
+                "upgrade": upgrade,
             },
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
@@ -2456,6 +2462,8 @@ class AsyncJobs(AsyncAsking):
             "healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"
         ]
         | None = None,
+        host: str | None = None,
+        compact: bool | None = None,
     ) -> AsyncPages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
 
@@ -2466,6 +2474,8 @@ class AsyncJobs(AsyncAsking):
             recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
             limit: Maximum number of rows to return.
             health: Only jobs in this state.
+            host: Only commands for workers with this label `host`.
+            compact: Add the field `compact` to each job.
         """
         return AsyncPages(
             self._asks,
@@ -2480,6 +2490,8 @@ class AsyncJobs(AsyncAsking):
                 "recent": recent,
                 "limit": limit,
                 "health": health,
+                "host": host,
+                "compact": compact,
             },
             "jobs",
         )

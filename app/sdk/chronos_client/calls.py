@@ -1765,6 +1765,8 @@ class Imports(Asking):
         timeout: str | None = None,
         window: str | None = None,
         default_timezone: str | None = None,
+        cronie: bool | None = None,
+        upgrade: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
         """Import jobs from another scheduler's export, all in one step.
@@ -1795,6 +1797,8 @@ class Imports(Asking):
             window: For crontabs: how long after its fire time each job may start.
             default_timezone: For crontabs: like `timezone`, but jobs from an earlier import keep
                 their zone.
+            cronie: For crontabs: read folders as cronie does.
+            upgrade: For crontabs: give existing jobs `as_cron` and `mail_output` too.
         """
         result: types.ImportReport = self._asks(
             "POST",
@@ -1819,6 +1823,8 @@ class Imports(Asking):
                 "timeout": timeout,
                 "window": window,
                 "default_timezone": default_timezone,
+                "cronie": cronie,
+                "upgrade": upgrade,
             },
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
@@ -2426,6 +2432,8 @@ class Jobs(Asking):
             "healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"
         ]
         | None = None,
+        host: str | None = None,
+        compact: bool | None = None,
     ) -> Pages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
 
@@ -2436,6 +2444,8 @@ class Jobs(Asking):
             recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
             limit: Maximum number of rows to return.
             health: Only jobs in this state.
+            host: Only commands for workers with this label `host`.
+            compact: Add the field `compact` to each job.
         """
         return Pages(
             self._asks,
@@ -2450,6 +2460,8 @@ class Jobs(Asking):
                 "recent": recent,
                 "limit": limit,
                 "health": health,
+                "host": host,
+                "compact": compact,
             },
             "jobs",
         )

@@ -3089,6 +3089,14 @@ class EditedJob(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -3128,6 +3136,12 @@ class EditedJob(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4369,6 +4383,8 @@ class ImportedItem(TypedDict):
     """Where the job's command runs. Empty if the job is not a command."""
     runs_as: NotRequired[str]
     """The user that the job's command runs as."""
+    obstacle: NotRequired[str]
+    """For a crontab line, why its job would not run once it is enabled."""
     job_id: NotRequired[str | None]
     """The ID of the job. Null if it does not exist, as in a dry run."""
 
@@ -4517,6 +4533,14 @@ class Job(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -4556,6 +4580,12 @@ class Job(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4622,7 +4652,7 @@ class JobCost(TypedDict):
 
 
 class JobDocument(TypedDict):
-    """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
+    """The user-editable fields of a job. Set one of `command`, `url`, `webhook` and `dispatch`."""
 
     name: str
     """The job's name, unique within its namespace."""
@@ -4650,6 +4680,14 @@ class JobDocument(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -4689,6 +4727,12 @@ class JobDocument(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4723,6 +4767,10 @@ class JobDocumentPatch(TypedDict):
     ends_at: NotRequired[str | None]
     calendar: NotRequired[str | None]
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
+    schedule_seed: NotRequired[str | None]
+    command: NotRequired[str | dict[str, Any] | None]
+    host: NotRequired[str | None]
+    url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
@@ -4739,6 +4787,8 @@ class JobDocumentPatch(TypedDict):
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
     metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
+    as_cron: NotRequired[bool | None]
+    mail_output: NotRequired[bool | str | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -4793,6 +4843,14 @@ class JobOptions(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
     """The inputs that a run accepts: a list of declarations, or a map of default values."""
     schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
@@ -4824,6 +4882,12 @@ class JobOptions(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5343,6 +5407,14 @@ class ListedJob(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -5382,6 +5454,12 @@ class ListedJob(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5432,6 +5510,8 @@ class ListedJob(TypedDict):
     """A summary in plain English."""
     recent_runs: NotRequired[list[RecentRun]]
     """The job's latest runs, oldest first."""
+    compact: NotRequired[dict[str, Any]]
+    """The job's document without its default values."""
 
 
 class Load(TypedDict):
@@ -6572,7 +6652,7 @@ class PlannedCost(TypedDict):
 
 
 class PlannedNight(TypedDict):
-    """Proposed start times. `why` says why there are none, or warns of an exceeded peak."""
+    """Proposed start times. `why` says why there are none, or has warnings."""
 
     measure: Literal["jobs", "cpu", "memory"]
     moves: list[NightMove]
@@ -11704,6 +11784,12 @@ class Worker(TypedDict):
     last_seen: str | None
     last_heard: str | None
     """Former name of `last_seen`."""
+    users: NotRequired[list[str]]
+    """Whom commands may run as. This and the following are empty for an outdated worker."""
+    modes: NotRequired[list[str]]
+    timezone: NotRequired[str]
+    booted_at: NotRequired[str | None]
+    boot_id: NotRequired[str]
 
 
 class WorkerResult(TypedDict):
@@ -11766,6 +11852,14 @@ class Workflow(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -11805,6 +11899,12 @@ class Workflow(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -11897,6 +11997,14 @@ class WorkflowDocument(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    schedule_seed: NotRequired[str]
+    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    command: NotRequired[str | dict[str, Any]]
+    """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
+    host: NotRequired[str]
+    """With `command`, the label `host` of the worker that runs it."""
+    url: NotRequired[str]
+    """Short for `webhook.url`. The job is enabled."""
     webhook: NotRequired[Webhook | None]
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
@@ -11936,6 +12044,12 @@ class WorkflowDocument(TypedDict):
     """Metrics to take from each response, by name. Each is a CEL expression, such as
     `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
     """
+    as_cron: NotRequired[bool]
+    """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
+    while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
+    """
+    mail_output: NotRequired[bool | str]
+    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -11988,6 +12102,10 @@ class WorkflowDocumentPatch(TypedDict):
     ends_at: NotRequired[str | None]
     calendar: NotRequired[str | None]
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
+    schedule_seed: NotRequired[str | None]
+    command: NotRequired[str | dict[str, Any] | None]
+    host: NotRequired[str | None]
+    url: NotRequired[str | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
     inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
@@ -12004,6 +12122,8 @@ class WorkflowDocumentPatch(TypedDict):
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
     metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
+    as_cron: NotRequired[bool | None]
+    mail_output: NotRequired[bool | str | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]

@@ -9,6 +9,7 @@ import msgspec
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.dispatch.commands.guards import with_marked_guards
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
 from engine.logs.store import LogId
@@ -51,6 +52,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     captures_output: bool = False
     sensitive: tuple[str, ...] = ()
     merges_streams: bool = False
+    needs_slot: bool = True
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -162,6 +164,7 @@ def order_of(request: Request) -> Order:
     is_from_0_1_0 = request.job.upgraded_from is EarlierRelease.V0_1_0
     if is_from_0_1_0 and options.get("run", "").startswith("#!"):
         options["run"] = " " + options["run"]  # to that release, a shebang line was a comment
+    as_cron = spec.as_cron and spec.protocol == "command"
     return Order(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -170,7 +173,8 @@ def order_of(request: Request) -> Order:
         name=spec.name,
         scheduled_us=execution.scheduled_us,
         timeout_us=spec.timeout_us,
-        options=options,
+        options=with_marked_guards(options) if as_cron else options,
+        needs_slot=not as_cron,
         secrets=dict(request.secrets),
         sensitive=request.sensitive,
         is_sampled=request.is_sampled,

@@ -14,6 +14,7 @@ from msgspec import UNSET, structs
 from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
+from engine.dispatch.commands.guards import GUARD_STATUS
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
@@ -98,6 +99,11 @@ def result_of_run(
     request: Request, order: Order, command: Line, ran: Ran, started_us: Instant, took_us: int
 ) -> AttemptResult:
     """Convert a command's result into an attempt result, whichever machine it ran on."""
+    spec = request.job.spec
+    if spec.as_cron and spec.target and order.options["run"] != spec.target.options["run"]:
+        command = command.model_copy(update={"run": spec.target.options["run"]})
+        if ran.exit_status == GUARD_STATUS:
+            ran = structs.replace(ran, exit_status=1 if ran.written else 0)
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS

@@ -5,6 +5,7 @@ The parser collects all errors at once, each with the field's path, the reason a
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass, field, replace
@@ -46,7 +47,9 @@ from engine.model.jobs.job import (
     WindowStart,
 )
 from engine.model.jobs.region_config import read_region_config, region_config_document
+from engine.model.jobs.short_form import expanded
 from engine.model.jobs.target_document import read_target, target_document
+from engine.model.machine import Machine
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Execution, Status
@@ -66,6 +69,7 @@ from engine.timing.schedule import Schedule
 NO_RETRIES = RetryPolicy(max_attempts=1)
 FAILURES_MAX = 100_000
 MULTIPLIER_MAX = 10.0
+RECIPIENTS = re.compile(r"[\w.+%=/'@ ,-]{1,1000}", re.ASCII)
 
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
 _READ_ONLY_EXTRA = (
@@ -90,6 +94,8 @@ class Defaults:
     retry_policy: RetryPolicy = field(default_factory=RetryPolicy)
     report_kinds: tuple[str, ...] = ()
     """The kinds of reports that a job may request. If empty, any kind is allowed."""
+    machine: Machine | None = None
+    """What the node allows of the commands that name no worker, if that is known."""
 
 
 _BUILT_IN = Defaults()
@@ -109,7 +115,7 @@ def parse_job(
         InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
     """
     problems: list[Problem] = []
-    reader = Reader(document, "", problems)
+    reader = Reader(expanded(document, enabled=stored is None or stored.enabled), "", problems)
     name = reader.text("name", stored.name if stored else "")
     if not NAME.match(name) and not any(p.field == "name" for p in problems):
         reason = f"{shown(name)} is not a name" if name else "is missing"
@@ -165,6 +171,8 @@ def parse_job(
         success_condition=reader.text("success_condition").strip(),
         dependencies=read_dependencies(reader, namespace, name),
         region_config=read_region_config(reader),
+        as_cron=reader.flag("as_cron", False),
+        mail_output=_mail_output(reader),
     )
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
@@ -240,6 +248,16 @@ def _secrets(
     return tuple(sorted(named))
 
 
+def _mail_output(reader: Reader) -> str | bool:
+    value = reader.take("mail_output") or False
+    if not isinstance(value, str) or value.lower() in ("true", "false", "yes", "no", "on", "off"):
+        return bool(value) and reader.flag("mail_output", False)
+    if not RECIPIENTS.fullmatch(value):
+        hint = "true, or email addresses separated by commas"
+        reader.add_problem("mail_output", f"{shown(value)} is not a list of recipients", hint)
+    return value
+
+
 def _sensitivity(reader: Reader) -> Sensitivity:
     if reader.take("anomaly_sensitivity") is False:  # what YAML makes of an unquoted `off`
         return Sensitivity.OFF
@@ -292,6 +310,7 @@ def _timing(reader: Reader) -> Timing:
         dst=reader.choice("dst", DstPolicy, DstPolicy.DEBIAN),
         starts_us=reader.moment("starts_at"),
         ends_us=reader.moment("ends_at"),
+        seed=reader.text("schedule_seed"),
     )
 
 
@@ -307,6 +326,7 @@ def _timing_spec(reader: Reader, key: str) -> JobSpec:
         dst=timing.dst,
         starts_us=timing.starts_us,
         ends_us=timing.ends_us,
+        schedule_seed="" if timing.seed == key else timing.seed,
         calendar=calendar,
         on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
         window_us=_window(reader, _parse_schedule(timing, key, reader)),
@@ -446,6 +466,9 @@ def job_document(
         **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
         **({"success_condition": spec.success_condition} if spec.success_condition else {}),
         **({"metrics": _metrics_document(spec)} if spec.metrics else {}),
+        **({"as_cron": True} if spec.as_cron else {}),
+        **({"mail_output": spec.mail_output} if spec.mail_output else {}),
+        **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

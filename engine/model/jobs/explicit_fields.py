@@ -27,6 +27,7 @@ from engine.model.jobs.job import (
     WindowStart,
     unsaved_job,
 )
+from engine.model.jobs.short_form import expanded
 from engine.model.jobs.target_document import report_document
 
 _BLANK: Final = JobSpec(
@@ -93,6 +94,9 @@ FIELDS: Final = (
     _field("pause_after_failures"),
     _field("success_condition"),
     _field("metrics"),
+    _field("as_cron"),
+    _field("mail_output"),
+    _field("schedule_seed"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)
@@ -119,7 +123,7 @@ def explicit_field_markers(
         stored: the spec of the job being replaced.
         said: the part of the document that the user wrote, if the rest came from the stored job.
     """
-    document = _normalize_aliases(document)
+    document = _normalize_aliases(expanded(document))
     is_read_back = stored is not None and (said is not None or _READ_BACK in document)
     user_document = _normalize_aliases(said) if said is not None else document
     written_keys = user_document.keys() if not is_read_back or said is not None else ()

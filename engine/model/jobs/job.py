@@ -250,6 +250,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
         pause_after_failures: how many consecutive failed runs pause the job; 0 means never.
         success_condition: a CEL expression that a response must meet, if any.
         metrics: the metrics to take from each response, ordered by name.
+        as_cron: whether the command belongs to its machine; see `engine.state.machines`.
+        mail_output: the recipients of what a run prints, or True for the job's alert channels.
+        schedule_seed: replaces the job's ID in deriving fire times, so that an export keeps them.
     """
 
     name: str
@@ -291,6 +294,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
     pause_after_failures: int = 0
     success_condition: str = ""
     metrics: tuple[MetricSource, ...] = ()
+    as_cron: bool = False
+    mail_output: str | bool = False
+    schedule_seed: str = ""
 
     @property
     def declared_inputs(self) -> tuple[Input, ...]:
@@ -340,7 +346,13 @@ class JobSpec(Value, frozen=True, kw_only=True):
     def timing(self) -> Timing:
         """The settings that determine when the job fires, apart from its ID."""
         return Timing(
-            self.schedule, self.timezone, self.dialect, self.dst, self.starts_us, self.ends_us
+            self.schedule,
+            self.timezone,
+            self.dialect,
+            self.dst,
+            self.starts_us,
+            self.ends_us,
+            self.schedule_seed,
         )
 
     @property

@@ -90,7 +90,9 @@ def read_target(
         part = Reader(webhook, "webhook", reader.problems)
         return _webhook(part, stored, namespace), None, None
     if dispatch is None:
-        reader.add_problem("webhook", "is missing", 'e.g. {"url": "https://example.org/run"}')
+        reader.add_problem(
+            "webhook", "is missing", "add url: https://example.org/run, or command: ./run.sh"
+        )
         return empty
     inner = Reader(dispatch, "dispatch", reader.problems)
     kind = match_spelling(inner.text("type"), TYPES)

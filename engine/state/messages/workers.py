@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from msgspec import field
+from msgspec import UNSET, UnsetType, field
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
+from engine.model.machine import Machine
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.runs.reason import Obstacle
 from engine.state.event_documents import EventContext, summary
@@ -36,6 +37,7 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     places: int
     namespaces: tuple[str, ...] = ()
     others: bool = True
+    machine: Machine | UnsetType = UNSET
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require nothing: the API route checks access, and each claim limits the namespaces."""
@@ -46,7 +48,8 @@ class ClaimAttempts(Command, frozen=True, kw_only=True):
     """Assign a worker up to `most` of the runs that are waiting for a matching worker.
 
     The runs come from `namespaces`, or from all other namespaces if `others` is set. A claim that
-    repeats the previous `turn` number gets the same result.
+    repeats the previous `turn` number gets the same result. If the worker `is_full`, it gets only
+    runs that need no slot.
     """
 
     LEVEL = 3
@@ -60,6 +63,7 @@ class ClaimAttempts(Command, frozen=True, kw_only=True):
     namespaces: tuple[str, ...] = ()
     others: bool = True
     restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
+    is_full: bool = False
 
 
 class AttemptOutput(NamedTuple):
@@ -135,6 +139,16 @@ class WorkerJoined(Event, frozen=True, kw_only=True):
         worker = self.worker
         description = f"{worker.name} is {describe_worker(worker.labels)}, version {worker.version}"
         return summary("worker", description) | {"node_id": worker.name}
+
+
+class MachineBooted(Event, frozen=True, kw_only=True):
+    """A worker's machine has booted, and `at` is the next fire time of its `@reboot` jobs."""
+
+    LISTS_JOBS = True
+    RESCHEDULES = True
+
+    at: Instant
+    jobs: tuple[JobId, ...]
 
 
 class WorkerGone(Event, frozen=True, kw_only=True):

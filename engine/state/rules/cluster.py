@@ -6,6 +6,7 @@ from collections.abc import Collection
 
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
+from engine.state.machines import runs_at_start
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.cluster import (
     Barrier,
@@ -19,7 +20,6 @@ from engine.state.messages.cluster import (
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
-from engine.timing.parse import is_reboot
 
 
 @decides(ClaimLeadership)
@@ -81,7 +81,9 @@ def report_start(state: State, command: ReportNodeStart, context: Context) -> De
     is_new = command.quorum == 1 or started_us > state.cluster_started_us
     if is_new and _max_concurrent_starts(starts) >= command.quorum:
         jobs = (state.jobs.get(key) for key in command.jobs if key not in state.next_us)
-        due = tuple(job.id for job in jobs if job and _runs_at_start(job, started_us, context.at))
+        due = tuple(
+            job.id for job in jobs if job and _runs_at_cluster_start(job, started_us, context.at)
+        )
         yield ClusterStarted(at=context.at, jobs=due)
     return Accepted()
 
@@ -93,16 +95,9 @@ def _max_concurrent_starts(starts: Collection[NodeStarted]) -> int:
     return max(counts, default=0)
 
 
-def _runs_at_start(job: Job, started_us: Instant, now: Instant) -> bool:
-    spec = job.spec
-    return (
-        job.enabled
-        and is_reboot(spec.schedule)
-        and not spec.runs_elsewhere
-        and job.created_at < started_us
-        and (spec.starts_us is None or spec.starts_us <= now)
-        and (spec.ends_us is None or now < spec.ends_us)
-    )
+def _runs_at_cluster_start(job: Job, started_us: Instant, now: Instant) -> bool:
+    has_machine = job.spec.as_cron and job.spec.labels
+    return runs_at_start(job, now) and job.created_at < started_us and not has_machine
 
 
 @evolves(NodeStarted)

@@ -23,6 +23,7 @@ from engine.model.runs.execution import (
 from engine.state import caps
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
+from engine.state.machines import jobs_due_at_boot
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import AttemptBegun
 from engine.state.messages.pings import RunReported
@@ -31,6 +32,7 @@ from engine.state.messages.workers import (
     ClaimAttempts,
     DismissWorker,
     EndLeases,
+    MachineBooted,
     NoteWorkers,
     RegisterWorker,
     ReportAttempts,
@@ -83,6 +85,8 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     )
     if context.rules.records_worker_namespaces:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
+    if context.rules.knows_machines:
+        fresh = structs.replace(fresh, machine=command.machine)
     existing = state.workers.known.get(command.worker)
     stopped = _stopped_worker(state, command.worker, context.at)
     if stopped and not _may_manage(stopped, fresh.scope, context):
@@ -101,8 +105,16 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     if existing is not None and existing.session != command.session:
         error = f"the worker {command.worker} began anew"
         yield from _lose(state, _runs_of(state, command.worker), error, context)
+    if due := jobs_due_at_boot(state, fresh, existing or stopped):
+        yield MachineBooted(at=context.at, jobs=due)
     yield WorkerJoined(worker=fresh)
     return Accepted()
+
+
+@evolves(MachineBooted)
+def machine_booted(state: State, event: MachineBooted) -> None:
+    """Make the machine's `@reboot` jobs due."""
+    state.next_us.update(dict.fromkeys(event.jobs, event.at))
 
 
 def _reject_takeover(existing: Worker, fresh: Worker, context: Context) -> Rejected | None:
@@ -162,7 +174,7 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     lines = matching_queues(state, worker.all_labels)
     assigned: list[str] = []
     while len(assigned) < command.most:
-        execution = next_run_for_worker(state, lines, scope)
+        execution = next_run_for_worker(state, lines, scope, is_full=command.is_full)
         if execution is None:
             break
         event = begin_attempt(state, execution, command.restrictions, context, has_worker=True)

@@ -60,13 +60,13 @@ class WorkerView(BaseView):
         with self._lock:
             return silent_workers_to_handle(self._state, at, leased)
 
-    def has_work(self, worker: Worker, namespaces: NamespaceSet) -> bool:
+    def has_work(self, worker: Worker, namespaces: NamespaceSet, *, is_full: bool = False) -> bool:
         """Return whether a run in these namespaces is waiting that this worker could run."""
         if not self._state.workers.waiting:
             return False
         with self._lock:
             lines = matching_queues(self._state, worker.all_labels)
-            return next_run_for_worker(self._state, lines, namespaces) is not None
+            return next_run_for_worker(self._state, lines, namespaces, is_full=is_full) is not None
 
     def fair_share(self, worker: Worker, at: Instant) -> int | None:
         """Return how many waiting runs a worker should take, or None if it need not leave any."""

@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.features.imports.crontab_files import machine_timezone
+from app.config.machine import machine_timezone
 from tests.kit.fixtures.cli import Run
 
 BACKUP = "0 3 * * * /srv/backup.sh\n"

@@ -27,6 +27,15 @@ def test_the_page_explains_how_to_start_a_worker_and_then_lists_it(tmp_path: Pat
         with node.overriding("GET", "workers", answer(workers)):
             assert_rendered(app.run())
         assert "host=web" in app.warning[0].value
-        assert app.dataframe[0].value["running"].tolist() == ["0 of 16"]
+        assert table_of(app, "workers").ids == ["db1"]
         assert table_of(app, "scaler_table").ids == ["etl/pool"]
         assert "Show capacity plan" not in buttons(node.pages.open("workers.workers", ns="web"))
+
+        own, _ = (
+            node.client.jobs.create(
+                {"name": host, "schedule": "@daily", "command": "true", "host": host}
+            )
+            for host in ("db1", "db10")
+        )
+        page = node.pages.open("workers.workers", host="db1")
+        assert table_of(page, "host_jobs").ids == [own["id"]]

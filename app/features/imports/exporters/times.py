@@ -87,6 +87,7 @@ def _unsupported(job: Job) -> list[str]:
         "semaphores": spec.semaphores,
         "success_condition": spec.success_condition,
         "metrics": spec.metrics,
+        "mail_output": "@" in str(spec.mail_output),
         "region_config": spec.region_config,
     }
     return [
@@ -98,7 +99,7 @@ def _by_fields(job: Job) -> str:
     """Convert a job's cron expression to Debian's syntax, resolving its hashed values."""
     text = job.spec.schedule.strip()
     text = _AWS_CRON_WRAPPER.sub(r"\1", DESCRIPTORS.get(text.lower(), text))
-    fields = canonical(job.spec.dialect, text, job.id).split()
+    fields = canonical(job.spec.dialect, text, job.spec.schedule_seed or job.id).split()
     if len(fields) > _CRON_FIELDS:
         second, *fields = fields
         if second != "0" or len(fields) > _CRON_FIELDS:

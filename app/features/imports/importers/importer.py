@@ -121,6 +121,8 @@ class ImportOptions:
     scope: Scope = field(default_factory=Scope)
     namespace: str = "default"
     crontab: CrontabOptions = field(default_factory=CrontabOptions)
+    knows_machines: bool = True
+    """Whether all nodes support the fields `as_cron` and `mail_output`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -150,6 +152,7 @@ class SourceJob:
         line: the crontab line that it was read from.
         other_name: the name to try before adding a number, if the job's name is taken.
         defaults: the fields that neither the source nor the user set. An existing job keeps them.
+        may_be_ignored: the source system may never have run it.
         finish: completes the definition once it has its name. It also receives the last imported
             definition, if there is one.
     """
@@ -175,6 +178,7 @@ class SourceJob:
     line: SourceLine | None = None
     other_name: str = ""
     defaults: tuple[str, ...] = ()
+    may_be_ignored: bool = False
     finish: Callable[[Document, Document | None], Document] | None = None
 
 

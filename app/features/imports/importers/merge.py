@@ -57,7 +57,7 @@ def three_way_merge(base: Document | None, incoming: Document, local: Document) 
         return MergeResult((), changes_of(local, incoming))
     incoming, local = _importable_fields(incoming), _importable_fields(local)
     base = {
-        **incoming,
+        **{name: incoming[name] for name in incoming if name not in ("as_cron", "mail_output")},
         **_importable_fields(base),
     }  # documents from earlier releases lack some fields
     accepted, conflicts = [], []

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, TypeAlias
 
+from msgspec import structs
+
 from app.features.imports.importers.merge import (
     FieldChange,
     changes_of,
@@ -99,7 +101,7 @@ def plan_reimport(
         has_place: whether it is known where the job should run. If not, its target is not compared.
     """
     local = job_document(job)
-    incoming = job_document(_with_spec(job, spec))
+    incoming = job_document(structs.replace(job, spec=spec))
     if not has_place:
         incoming, spec = with_target_of(incoming, local), job.spec
     secrets: tuple[FieldChange, ...] = ()
@@ -130,19 +132,6 @@ def plan_reimport(
         changes=accepted,
         conflicts=conflicts,
         local_changes=local_edits,
-    )
-
-
-def _with_spec(job: Job, spec: JobSpec) -> Job:
-    return Job(
-        id=job.id,
-        spec=spec,
-        enabled=job.enabled,
-        version=job.version,
-        generation=job.generation,
-        created_at=job.created_at,
-        updated_at=job.updated_at,
-        updated_by=job.updated_by,
     )
 
 

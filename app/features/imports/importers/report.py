@@ -10,6 +10,7 @@ from typing import Final, Literal, TypeAlias
 
 from msgspec import structs
 
+from app.features.imports.importers.crontab.origins import without_copied_edits
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     ORIGIN,
@@ -37,7 +38,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.document import Defaults, job_document, parse_job
-from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot
 from engine.timing.schedule import Schedule
 
@@ -400,9 +401,12 @@ def _classify(
     if job is not None:
         # Only --overwrite turns the HTTP job of a crontab line into a command, or the reverse.
         is_converted = source_job.line and job.spec.calls_a_url != spec.calls_a_url
+        base = None if is_converted else present.imported.get(job.id)
+        if base and source_job.line:
+            base = without_copied_edits(base, job_document(unsaved_job(spec)))
         reimport = plan_reimport(
             job,
-            None if is_converted else present.imported.get(job.id),
+            base,
             document,
             spec,
             now=now,

@@ -130,6 +130,8 @@ class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
 def send(address: str, note: NotificationContent) -> None:
     """Send a notification as an email, to the recipients who may still be waiting for it."""
     host, to = urlsplit(address).hostname, _mailboxes(address, "to")
+    if named := [("", name) for name in note.recipients if "@" in name]:
+        to = [*dict.fromkeys(named if len(named) == len(note.recipients) else named + to)]
     if not host or not to:
         raise Undelivered(
             "the email channel's address has no server or no recipient: use smtp://host?to=...",

@@ -7,6 +7,7 @@ import logging
 import signal
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -15,11 +16,13 @@ import structlog
 
 from app.config.generated import CA_CERTIFICATE
 from app.config.load import Config
+from app.config.machine import this_machine
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import ClusterClient, Denied
 from app.features.workers.agent.program import NameTaken, Settings, WorkerProgram
 from app.node.logs import reopen_logs
 from engine.core.clock import SystemClock
+from engine.core.system.limits import raise_open_file_limit
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 from engine.dispatch.commands.runner import CommandRunner
@@ -27,6 +30,7 @@ from engine.logs.store import FOLDER, LogStore
 
 log = structlog.get_logger(__name__)
 
+OPEN_FILES: Final = 16_384
 DONE: Final = 0
 WRONG_USAGE: Final = 2
 """Exit code for invalid settings, which tells a supervisor not to restart the worker."""
@@ -45,6 +49,7 @@ class WorkerOptions:
     data_dir: Path
     config: Config
     discovers_nodes: bool = False
+    limits_all: bool = False
 
 
 def serve(options: WorkerOptions) -> int:
@@ -55,6 +60,7 @@ def serve(options: WorkerOptions) -> int:
         OSError: the data directory cannot be used.
     """
     logging.getLogger("httpx").setLevel(logging.WARNING)  # otherwise httpx logs every request
+    raise_open_file_limit(OPEN_FILES)
     journal = Journal(options.data_dir)
     try:
         return asyncio.run(_serve(options, journal))
@@ -65,11 +71,21 @@ def serve(options: WorkerOptions) -> int:
 async def _serve(options: WorkerOptions, journal: Journal) -> int:
     await wait_for_orphans(options.data_dir)
     runner = CommandRunner(_command_settings(options))
+    commands, boot_file = options.config.dispatcher.commands, options.data_dir / "boot-id"
+    machine = this_machine(commands.modes, commands.users, boot_file)
+
+    def remember_boot() -> None:
+        with suppress(OSError):  # the cluster remembers it too, for a day
+            boot_file.write_text(machine.boot_id)
+
     settings = Settings(
         name=options.name,
         labels=options.labels,
         slots=options.slots,
         grace_s=options.grace_s,
+        limits_all=options.limits_all,
+        machine=machine,
+        on_registered=remember_boot,
     )
     members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None
     link = ClusterClient(

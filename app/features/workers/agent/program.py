@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
 import structlog
-from msgspec import structs
+from msgspec import UNSET, UnsetType, structs
 
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import STATE_CODES, ClusterClient, Denied, NoNodeAvailable
@@ -45,15 +45,18 @@ from engine.logs.rewriting import finish_abandoned
 from engine.logs.store import LogId, LogStore, Piece
 from engine.logs.uploader import LogUploader
 from engine.logs.writer import LogWriter
+from engine.model.machine import Machine
 
 log = structlog.get_logger(__name__)
 
 CLAIM_WAIT_S: Final = 10.0
 """How long a claim request waits for runs. Each request also acts as a heartbeat."""
+FULL_WAIT_S: Final = 0.001
+"""The same for a worker without a free slot, which must claim again as soon as it has one."""
 BATCH_DELAY_S: Final = 0.05
 """Delay before the next claim or report, so that runs and results are batched."""
 BUSY_POLL_INTERVAL_S: Final = 2.0
-"""How often a worker with no free slots polls for cancellations."""
+"""How often a worker with no free slots polls for cancellations, and runs that need no slot."""
 OUTPUT_INTERVAL_S: Final = 2.0
 """How often the output of running commands is sent to the cluster."""
 RENEW_S: Final = 2.0
@@ -79,6 +82,7 @@ class _RunningCommand:
     """A running command and its log."""
 
     log: LogWriter
+    takes_slot: bool
     task: asyncio.Task[None] | None = None
     reported_bytes: int = 0
     """How much output the command had written at the last report."""
@@ -93,13 +97,17 @@ class Settings:
     """A worker's name, labels and limits.
 
     `slots` is the number of commands that run concurrently. `grace_s` is how long they may
-    continue after the worker is asked to stop.
+    continue after the worker is asked to stop. Unless `limits_all` is set, the commands of
+    `as_cron` jobs take no slot.
     """
 
     name: str
     labels: Mapping[str, str]
     slots: int = 16
     grace_s: float = 30.0
+    limits_all: bool = False
+    machine: Machine | UnsetType = UNSET
+    on_registered: Callable[[], object] = lambda: None
 
 
 class WorkerProgram:
@@ -248,26 +256,41 @@ class WorkerProgram:
             await self._deliver()
         settings = self._settings
         request = Register(self._session, dict(settings.labels), VERSION, settings.slots)
-        await self._link.call("PUT", self._path, request, dict)
+        try:
+            described = structs.replace(request, machine=settings.machine)
+            await self._link.call("PUT", self._path, described, dict)
+        except Denied as error:
+            if error.field != "body":  # nodes of earlier releases cannot parse the machine
+                raise
+            await self._link.call("PUT", self._path, request, dict)
+        settings.on_registered()
         log.info("worker registered", worker=settings.name, labels=dict(settings.labels))
 
+    @property
+    def _free_slots(self) -> int:
+        taken = sum(command.takes_slot for command in self._running.values())
+        return 0 if self._is_leaving else max(0, self._settings.slots - taken)
+
     async def _claim(self) -> None:
-        free = 0 if self._is_leaving else self._settings.slots - len(self._running)
-        handed = await self._send_claim(max(0, min(free, CLAIM_MAX)))
+        if free := self._free_slots:
+            handed = await self._send_claim(min(free, CLAIM_MAX), CLAIM_WAIT_S)
+        else:
+            takes_none = self._is_leaving or self._settings.limits_all
+            handed = await self._send_claim(0, 0.0 if takes_none else FULL_WAIT_S)
         self._turn = handed.turn
         if handed.orders:
             await asyncio.sleep(BATCH_DELAY_S)
-        if self._is_leaving or len(self._running) >= self._settings.slots:
+        if not self._free_slots:
             self._freed.clear()
             await wait_for_event(self._freed, BUSY_POLL_INTERVAL_S)
 
-    async def _send_claim(self, most: int) -> ClaimResponse:
-        """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
+    async def _send_claim(self, most: int, wait_s: float) -> ClaimResponse:
+        """Claim runs, or renew the leases if `wait_s` is 0, and act on the response."""
         request = Claim(
             session=self._session,
             turn=self._turn,
             most=most,
-            wait_s=CLAIM_WAIT_S if most else 0.0,
+            wait_s=wait_s,
             index=self._index,
             holds=tuple(
                 attempt for attempt, command in self._running.items() if not command.is_ending
@@ -290,7 +313,7 @@ class WorkerProgram:
         for order in handed.orders:
             self._start_command(order)
         ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
-        self._set_leases(ordered if most else request.holds, handed, sent_s)
+        self._set_leases(ordered if wait_s else request.holds, handed, sent_s)
         self._link.learn_members(handed.nodes)
         return handed
 
@@ -304,7 +327,7 @@ class WorkerProgram:
 
     async def _renew(self) -> None:
         try:
-            await self._send_claim(0)
+            await self._send_claim(0, 0.0)
         except (NoNodeAvailable, Denied) as error:  # the claim task handles rejections
             log.warning("leases of commands could not be renewed", error=str(error))
 
@@ -328,7 +351,9 @@ class WorkerProgram:
         attempt = HeldAttempt(order.execution_id, order.attempt)
         if attempt in self._running:  # the assignment was delivered twice
             return
-        running = self._running[attempt] = _RunningCommand(LogWriter(self._logs, order.log_id))
+        running = self._running[attempt] = _RunningCommand(
+            LogWriter(self._logs, order.log_id), order.needs_slot or self._settings.limits_all
+        )
         running.task = asyncio.create_task(self._execute(order, attempt, running))
 
     async def _execute(self, order: Order, attempt: HeldAttempt, running: _RunningCommand) -> None:

@@ -42,10 +42,15 @@ def read_accounts(files: Sequence[ImportFile]) -> Accounts | None:
 
 
 def reasons_to_ignore(
-    file: ImportFile, lines: Sequence[Line], last_line: int, accounts: Accounts | None
+    file: ImportFile,
+    lines: Sequence[Line],
+    last_line: int,
+    accounts: Accounts | None,
+    *,
+    is_cronie: bool,
 ) -> Iterator[str]:
     """Yield why cron may ignore a file. `last_line` is the number after its last line break."""
-    if error := next((line.number for line in lines if line.fails_in_debian), 0):
+    if error := next((line.number for line in lines if line.fails_in_debian and not is_cronie), 0):
         cause = "does not end with a line break" if error == last_line else "has an error"
         yield f"Debian's cron ignores a whole file if a line {cause} (see line {error})"
     path, header = read_path(file.name), file.header

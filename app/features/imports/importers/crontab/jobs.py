@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -35,6 +35,7 @@ from app.features.imports.importers.scripts import environment_of
 from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.document import RECIPIENTS
 from engine.model.jobs.job import Document
 from engine.model.targets.shell_command import holds_secret
 from engine.timing.parse import is_reboot, parse_schedule
@@ -52,10 +53,7 @@ _VARIABLE_NOTES: Final = {
         "only affects the command, as in cron; it does not change the schedule's time zone",
         "use CRON_TZ or --timezone to change the schedule's time zone",
     ),
-    "MAILTO": (
-        "receives no mail: failures are reported through notification channels",
-        "chronosctl alert channel set ops 'smtp://...'",
-    ),
+    "MAILTO": ("receives what the commands below it print, unless it is empty", ""),
     "RANDOM_DELAY": (
         "delays nothing: jobs start on time",
         "use H in the schedule to spread the load",
@@ -66,19 +64,16 @@ _VARIABLE_NOTES: Final = {
 _SYSTEM_REMARK: Final = (
     "read as a system crontab, with a user before each command (use --no-system if it is not)"
 )
-_OUTPUT_REMARK: Final = (
-    "cron mails what a command prints; Chronos stores it with the run, and counts any exit status "
-    "but 0 as a failure"
-)
+_STATUS_REMARK: Final = "cron ignores the exit status, but Chronos counts any but 0 as a failure"
 _COMMAND_REMARKS: Final = (
-    _OUTPUT_REMARK,
+    _STATUS_REMARK,
     "commands also get TRACEPARENT and the CHRONOS_ variables, and start in / if their home "
     "directory does not exist",
     "commands have the resource limits of the node or worker, and its groups if they run as its "
     "user",
 )
 _SSH_REMARKS: Final = (
-    _OUTPUT_REMARK,
+    _STATUS_REMARK,
     "over SSH, PATH and the other variables default to those of a login",
 )
 
@@ -99,6 +94,7 @@ class Crontab:
     owner: str
     is_kind_inferred: bool
     differs: tuple[str, ...]
+    may_be_ignored: bool
 
 
 class _Refusal(Exception):
@@ -148,7 +144,7 @@ class Converter:
         self._variables[name] = value
         if name == "CRON_TZ":
             return self._set_zone(value), ""
-        if not self._runs_commands and name not in ("TZ", "MAILTO", "RANDOM_DELAY"):
+        if not self._runs_commands and name not in ("TZ", "RANDOM_DELAY"):
             return "is not carried over: the server behind the URL sets the environment", ""
         if holds_secret(name, literal(value)):
             return "is stored as a secret, which the commands below it receive", ""
@@ -173,8 +169,8 @@ class Converter:
             raise _Refusal(reason, "fix CRON_TZ")
         options, name = self.options.crontab, f"{job_name(entry.command)}-{entry.number}"
         timeout = options.timeout or ("24h" if self._runs_commands else "5m")
-        notes, differs = [*self._notes(entry)], [*self.crontab.differs, *self._differences(entry)]
-        finish = None
+        notes, differs = [*self._notes(entry)], [*self.crontab.differs]
+        finish: Callable[[Document, Document | None], Document] | None = None
         remarks = [f"cron has no timeout, but a job is stopped after {timeout}"]
         if self.crontab.is_kind_inferred and entry.user:
             remarks.append(_SYSTEM_REMARK)
@@ -183,7 +179,10 @@ class Converter:
             notes.append(f"calls {redacted_url(call.url)} directly")
             differs += self._request_differences(call)
         elif self._runs_commands:
-            target = self._command_target(entry)
+            target = self._command_target(entry) | self._cron_fields(entry)
+            finish = None if options.upgrade else _with_former_behavior
+            if is_reboot(entry.schedule) and target.get("as_cron") and self.options.place.labels:
+                timeout = options.timeout or "366d"  # it often starts a server
             remarks += _SSH_REMARKS if self.options.place.connection else _COMMAND_REMARKS
             differs += self._variable_differences()
             if without_secrets(entry.command) != entry.command:
@@ -214,13 +213,23 @@ class Converter:
         return replace(
             item,
             document=document,
-            differs=tuple(differs),
+            differs=(*differs, *self._differences(entry, target)),
+            may_be_ignored=self.crontab.may_be_ignored,
             sources=(),
             finish=finish,
             notes=tuple(notes),
             remarks=tuple(remarks),
             defaults=tuple(name for name, applies in is_default.items() if applies),
         )
+
+    def _cron_fields(self, entry: Entry) -> Document:
+        """Return the fields with which a command behaves as under cron, and mails its output."""
+        if not self.options.knows_machines:
+            return {}
+        user = entry.user.partition(":")[0] or self.crontab.owner or "root"
+        to = self._variables.get("MAILTO", user).strip()
+        mail = {"mail_output": to} if RECIPIENTS.fullmatch(to) else {}
+        return mail if self.options.place.connection else {"as_cron": True, **mail}
 
     def _command_target(self, entry: Entry) -> Document:
         place, variables = self.options.place, self._variables
@@ -293,14 +302,14 @@ class Converter:
         if self.crontab.is_kind_inferred and not entry.user and may_name_user(entry):
             yield f"if {entry.command.split()[0]!r} is a user rather than a program, use --system"
 
-    def _differences(self, entry: Entry) -> Iterator[str]:
-        if self._variables.get("MAILTO"):
+    def _differences(self, entry: Entry, target: Document) -> Iterator[str]:
+        if self._variables.get("MAILTO") and "mail_output" not in target:
             yield "does not mail its output to MAILTO"
         if self._variables.get("RANDOM_DELAY", "").strip("0"):
             yield "starts on time, without the RANDOM_DELAY"
         if self._zone and self._zone != self._machine_zone:
             yield f"follows CRON_TZ as cronie does; Debian's cron uses {self._machine_zone} instead"
-        if is_reboot(entry.schedule):
+        if is_reboot(entry.schedule) and not (target.get("as_cron") and self.options.place.labels):
             yield "runs when Chronos starts, not when the machine boots, and has a timeout"
         elif not entry.schedule.startswith("@") and "H" in re.findall(r"\w+", entry.schedule):
             yield "keeps one random time for its ~, which Debian's cron does not support"
@@ -328,6 +337,14 @@ class Converter:
             yield "calls localhost on the leader node, instead of on the crontab's machine"
         elif place.labels or place.connection:
             yield "sends its request from the leader node, instead of from the crontab's machine"
+
+
+def _with_former_behavior(job: Document, before: Document | None) -> Document:
+    """Leave out `as_cron` and `mail_output` if an earlier release imported the job."""
+    added = ("as_cron", "mail_output")
+    if before is None or any(map(before.get, added)):
+        return job
+    return {name: value for name, value in job.items() if name not in added}
 
 
 def _is_incomplete(command: str) -> bool:

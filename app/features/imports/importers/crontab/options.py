@@ -28,6 +28,8 @@ class CrontabOptions:
         timeout: the timeout of each job.
         window: how long after its fire time each job may start.
         default_timezone: the time zone of new jobs. Jobs from an earlier import keep theirs.
+        cronie: whether cronie reads the files, which is less strict than Debian's cron.
+        upgrade: whether jobs from an earlier import also get `as_cron` and `mail_output`.
     """
 
     kind: Kind | None = None
@@ -37,6 +39,8 @@ class CrontabOptions:
     timeout: str = ""
     window: str = ""
     default_timezone: str = ""
+    cronie: bool = False
+    upgrade: bool = False
 
     @property
     def calls_urls(self) -> bool:

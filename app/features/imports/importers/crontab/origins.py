@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 
 from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ORIGIN, ORIGIN_TAGS, Origin, SourceLine
+from app.features.imports.importers.merge import changes_of, with_changes
 from engine.model.jobs.job import Document
 from engine.model.jobs.programs import program_of
 
@@ -25,6 +26,10 @@ UNNAMED: Final = (STDIN, "file", "crontab")
 """The names that the command line, the API and earlier releases give to a file without one."""
 USER_TAG: Final = "user"
 """Tag with the user column of a line in a system crontab."""
+_SET_BY_CONTEXT: Final = (
+    *("description", "tags", "timezone", "timeout", "window", "target", "as_cron", "mail_output"),
+)
+"""The fields that also depend on a line's file and on the options of the import."""
 _LINE_BYTES_MAX: Final = 1_500
 _DESCRIPTION: Final = re.compile(
     r"(?:(?P<comment>.*)\n\n)?(?P<file>.*?):(?P<number>[0-9]+): (?P<line>.+)"
@@ -155,3 +160,24 @@ class JobLine:
 def _command_options(job: Document) -> Document:
     dispatch = job.get("dispatch") or {}
     return dispatch.get(dispatch.get("type")) or {}
+
+
+def without_copied_edits(first: Document, incoming: Document) -> Document:
+    """Return a job's first version as its line was imported.
+
+    If the job came from another cluster's export, that version already has users' edits. They show
+    as differences in the fields that only the line determines, although the line is unchanged.
+    """
+    old, new = JobLine.of(first), JobLine.of(incoming)
+    if not (old and new) or old.is_legacy or (old.text, old.slot) != (new.text, new.slot):
+        return first
+    # The recorded text does not show a change of secrets, of spacing or at the end of a long line.
+    has_new_run = len(new.text) < _LINE_BYTES_MAX // 2 and normalized(old.run) != normalized(
+        new.run
+    )
+    edits = tuple(
+        change
+        for change in changes_of(first, incoming)
+        if change.path[0] not in _SET_BY_CONTEXT or (change.path[3:] == ("run",) and has_new_run)
+    )
+    return with_changes(first, edits)

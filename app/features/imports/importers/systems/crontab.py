@@ -113,7 +113,9 @@ def _read_file(
     whole = SourceLine(file.name, Origin(host, "", file.name))
     is_in_folder = not is_alone or bool(file.header and read_path(file.name).kind)
     try:
-        if reason := _skip_reason(file, is_in_folder=is_in_folder):
+        if reason := _skip_reason(
+            file, is_in_folder=is_in_folder, is_cronie=options.crontab.cronie
+        ):
             options.scope.unread.add(PurePosixPath(file.name).name)
             options.notes.append(Note(whole, file.name, reason))
             return
@@ -135,7 +137,7 @@ def _read_file(
     yield from Converter(crontab, options).source_jobs()
 
 
-def _skip_reason(file: ImportFile, *, is_in_folder: bool) -> str:
+def _skip_reason(file: ImportFile, *, is_in_folder: bool, is_cronie: bool) -> str:
     """Return why cron does not read a file, or "" if it does.
 
     Raises:
@@ -150,11 +152,11 @@ def _skip_reason(file: ImportFile, *, is_in_folder: bool) -> str:
         return "is in a subfolder, which cron does not read"
     if file.link:
         raise InvalidDocument([Problem(file.name, describe_link(file.link), LINK_HINT)])
-    if not is_in_folder or location.kind == "user" or DEBIAN_NAME.fullmatch(path.name):
+    if is_cronie or not is_in_folder or location.kind == "user" or DEBIAN_NAME.fullmatch(path.name):
         return ""
     reason = "has a name that Debian's cron ignores, so its lines are not imported"
     if _ENTRY.search(file.data):
-        hint = "if they do run, as under cronie, import the file separately"
+        hint = "if they do run, as under cronie, use --cronie"
         raise InvalidDocument([Problem(file.name, reason, hint)])
     return reason
 
@@ -177,7 +179,9 @@ def _parse(
             [Problem("the crontab" if file.name == STDIN else file.name, *_AMBIGUOUS)]
         )
     lines = [*parse_lines(texts, has_users=kind == "system")]
-    reasons = reasons_to_ignore(file, lines, len(texts), accounts)
+    reasons = [
+        *reasons_to_ignore(file, lines, len(texts), accounts, is_cronie=options.crontab.cronie)
+    ]
     differs = [f"may never have run: {reason}" for reason in reasons]
     if kind == "user" and path.owner not in ("", owner):
         differs.append(f"runs as {owner}, although its file is named after {path.owner}")
@@ -193,6 +197,7 @@ def _parse(
         owner=owner,
         is_kind_inferred=stated is None,
         differs=tuple(differs),
+        may_be_ignored=bool(reasons),
     )
 
 

@@ -1,0 +1,110 @@
+"""The `chronosctl job add` command, which creates a job from one line."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import Annotated, Any
+
+import typer
+
+from app.cli.options import DryRun
+from app.cli.output import Output, OutputOption, show
+from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
+from app.client.schedule_words import on_24_hour_clock
+from app.config.environment import timezone_variable
+from app.config.machine import machine_timezone
+from app.features.assistant.parsing import UnclearPhrase
+from app.features.assistant.phrases import parse_schedule_phrase
+from engine.core.clock import SystemClock
+
+
+def add(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the new job, or namespace/name.")],
+    schedule: Annotated[
+        str,
+        typer.Option(
+            "--schedule", "-s", help='A cron expression, or words such as "every weekday at 7:30".'
+        ),
+    ],
+    command: Annotated[
+        list[str] | None,
+        typer.Argument(help="After --, a program with its arguments, or a shell line in quotes."),
+    ] = None,
+    url: Annotated[str, typer.Option(help="Call this URL instead of running a command.")] = "",
+    host: Annotated[
+        str, typer.Option(help="Run the command on this host's worker, instead of the leader.")
+    ] = "",
+    user: Annotated[str, typer.Option(help="Run the command as this user.")] = "",
+    directory: Annotated[
+        str, typer.Option(help="Run the command here, instead of in its user's home.")
+    ] = "",
+    mail_to: Annotated[
+        str, typer.Option(help="Mail what the command prints to these addresses.")
+    ] = "",
+    timezone: Annotated[
+        str, typer.Option(help="The schedule's time zone. Defaults to the local one.")
+    ] = "",
+    timeout: Annotated[
+        str, typer.Option(help="Time limit of a run. A command has 24h by default.")
+    ] = "",
+    namespace: Annotated[str, typer.Option("--namespace", "-n", help="Namespace of the job.")] = "",
+    dry_run: DryRun = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Create and enable a job that runs a command or calls a URL."""
+    if bool(command) == bool(url) or (url and (host or user or directory or mail_to)):
+        refuse("give either --url, or a command after -- with its options", WRONG_USAGE)
+    if not (zone := timezone or timezone_variable() or machine_timezone()):
+        refuse("the local time zone is unknown; name it with --timezone", WRONG_USAGE)
+    if not namespace:
+        namespace, _, name = name.rpartition("/")
+    fields: dict[str, Any] = {
+        "name": name,
+        "namespace": namespace,
+        "url": url,
+        "host": host,
+        "timeout": timeout,
+        "mail_output": mail_to,
+    }
+    if command:
+        run = shlex.join(command) if len(command) > 1 else command[0]
+        fields["command"] = {"run": run, "user": user, "directory": directory}
+        if not directory and any(word.startswith(("./", "../")) for word in run.split()[:2]):
+            print_warning("the command starts in its user's home; set another with --directory")
+    with connected(context) as client:
+        document: Any = {
+            key: value for key, value in (fields | _timing(schedule, zone)).items() if value
+        }
+        job: Any = client.jobs.create(document, dry_run=dry_run)
+        timing: Any = job if dry_run else client.jobs.next_fires(job["id"], count=1)
+    verb = "would be added" if dry_run else "added"
+    lines = [f"{job['namespace']}/{job['name']} {verb}: {timing['words']}"]
+    show(job, output, lines + [f"next run: {fire['local']}" for fire in timing["next"][:1]])
+
+
+def _timing(text: str, zone: str) -> dict[str, str]:
+    """Return the job fields for a schedule in words. The node checks a cron expression."""
+    if re.match(r"@|[-\d*/,H()]+ +[-\d*/,H()]+ ", text):
+        return {"schedule": text, "timezone": zone}
+    try:
+        parsed = parse_schedule_phrase(on_24_hour_clock(text), zone, SystemClock().now_us())
+    except UnclearPhrase as error:
+        choices = f" Write one of: {', '.join(error.choices)}" if error.choices else ""
+        refuse(f"--schedule: {error.question}{choices}", WRONG_USAGE)
+    if parsed.task:
+        refuse(f"--schedule: {parsed.task!r} is not part of a schedule; remove it", WRONG_USAGE)
+    if parsed.holidays is not None:
+        refuse(
+            "--schedule: holidays need a calendar; leave them out, and set the job's calendar",
+            WRONG_USAGE,
+        )
+    for note in parsed.notes:
+        print_notice(note)
+    return {
+        "schedule": parsed.schedule,
+        "timezone": parsed.timezone or zone,
+        "starts_at": parsed.starts_at,
+        "ends_at": parsed.ends_at,
+    }

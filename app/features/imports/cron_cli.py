@@ -1,0 +1,175 @@
+"""The `chronosctl cron` commands, which take a server's crontabs over and give them back."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from app.cli.files import encoding
+from app.cli.options import DryRun, Yes
+from app.cli.output import Output, write
+from app.cli.session import confirm, connected, print_notice, refuse
+from app.client.api import ApiClient
+from app.config.environment import machine_name
+from app.config.machine import boot_id, machine_timezone, uses_cronie
+from app.features.imports.cron_switch import CronService, check_clock, switch
+from app.features.imports.crontab_files import read_crontabs
+from app.features.imports.crontab_report import IMPORTED
+from app.features.imports.crontab_upload import CrontabResult, print_report, send_crontabs
+from app.features.imports.importers.crontab.options import CrontabOptions
+from app.features.imports.importers.importer import ImportOptions
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.report import REFUSED
+from engine.core.english import counted
+
+app = typer.Typer(help="Take over this server's crontabs, or give them back.", no_args_is_help=True)
+
+Host = Annotated[
+    str, typer.Option(help="The label host of this machine's worker. By default, it is found.")
+]
+Stop = Annotated[str, typer.Option(help="Without systemd, the shell command that stops cron.")]
+Start = Annotated[str, typer.Option(help="Without systemd, the shell command that starts cron.")]
+
+
+@app.command()
+def adopt(
+    context: typer.Context,
+    host: Host = "",
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Namespace of the jobs.")
+    ] = "default",
+    root: Annotated[Path, typer.Option(help="The machine's root directory.")] = Path("/"),
+    timezone: Annotated[
+        str, typer.Option(help="The machine's time zone, if it cannot be read.")
+    ] = "",
+    include_ignored: Annotated[
+        bool, typer.Option("--include-ignored", help="Also run lines that cron may have ignored.")
+    ] = False,
+    mail: Annotated[
+        str, typer.Option(help="Create the channel `mail`, with smtp://HOST:PORT?to=ADDRESS.")
+    ] = "",
+    stop_command: Stop = "",
+    start_command: Start = "",
+    dry_run: DryRun = False,
+    yes: Yes = False,
+) -> None:
+    """Import this server's crontabs, check that every job can run, and switch cron off.
+
+    No run is lost or doubled. If a step fails, cron stays in charge. Repeat the command to take
+    over the lines that were added since.
+    """
+    if not (zone := timezone or machine_timezone(root)):
+        refuse("the time zone cannot be read from etc/localtime; name it with --timezone")
+    with connected(context, patience_s=60, confirmed=True) as client:
+        host = _own_host(client, host)
+        if mail:
+            channel = {"kind": "channel", "name": "mail", "namespace": namespace, "address": mail}
+            client.apply_documents({"documents": [channel]}, dry_run=dry_run)
+        options = ImportOptions(
+            timezone=zone,
+            place=JobPlacement(labels={"host": host}),
+            encoding=encoding(),
+            namespace=namespace,
+            crontab=CrontabOptions(
+                default_timezone="" if timezone else zone, cronie=uses_cronie(root), upgrade=True
+            ),
+        )
+        upload = read_crontabs(root, "", is_machine=True)
+        preview = send_crontabs(client, upload, options, dry_run=True)
+        print_report(preview, Output.TABLE)
+        _check(preview, include_ignored=include_ignored)
+        check_clock(client)
+        running = _enabled_jobs(client, host)
+    if stray := sorted(running - {row["job"] for row in preview.rows}):
+        refuse(
+            f"these jobs of {host} have no line any more, or are in another namespace: "
+            f"{', '.join(stray)}; disable them first"
+        )
+    cron = CronService.find(stop_command, start_command)
+    is_adopted = bool(running) and cron.is_running is False
+    if cron.is_running is False and not running:
+        refuse("cron's service is not running, so neither are these lines; start it first")
+    lines = counted(len(preview.source_jobs), "line")
+    write(f"{lines} can run on {host}, in the time zone {zone}")
+    if dry_run:
+        return
+    confirm("Run them with Chronos, and switch cron off?", yes=yes)
+    with connected(context, patience_s=60, confirmed=True) as client:
+        if read_crontabs(root, "", is_machine=True) != upload:
+            refuse("a crontab has changed since the preview; repeat the command")
+        result = send_crontabs(client, upload, options, dry_run=False)
+        _check(result, include_ignored=include_ignored)
+        # Once the machine is adopted, a job is disabled only because a user wants that.
+        rows = [row for row in result.rows if row["outcome"] == IMPORTED or not is_adopted]
+        switch(client, sorted({row["job"] for row in rows} - {None, *running}), cron, to_cron=False)
+    write(f"Chronos runs the jobs of {host}, and cron is off. To go back: chronosctl cron restore")
+
+
+@app.command()
+def restore(
+    context: typer.Context,
+    host: Host = "",
+    stop_command: Stop = "",
+    start_command: Start = "",
+    dry_run: DryRun = False,
+    yes: Yes = False,
+) -> None:
+    """Disable the jobs that came from this server's crontabs, and switch cron on again."""
+    cron = CronService.find(stop_command, start_command)
+    with connected(context, confirmed=True) as client:
+        host = _own_host(client, host)
+        if not client.jobs.list(tag=_tags(host), limit=1).first()["total"]:
+            refuse(f"no job came from the crontabs of {host}; name this machine with --host")
+        check_clock(client)
+        jobs = sorted(_enabled_jobs(client, host))
+        write("\n".join([*jobs, f"{counted(len(jobs), 'job')} of {host} to disable"]))
+        print_notice("cron runs its own files, without the changes that were made in Chronos")
+        if dry_run:
+            return
+        confirm("Give them back to cron?", yes=yes)
+        switch(client, jobs, cron, to_cron=True)
+    write(f"cron runs the crontabs of {host} again")
+
+
+def _own_host(client: ApiClient, given: str) -> str:
+    """Return this machine's label `host`, and exit if the given one is another machine's."""
+    boots = {
+        worker["labels"]["host"]: worker.get("boot_id")
+        for worker in client.list_workers()["workers"]
+        if "host" in worker["labels"] and worker["state"] == "ready"
+    }
+    own = [host for host, boot in boots.items() if boot and boot == boot_id()]
+    host = given or (own[0] if len(own) == 1 else machine_name())
+    if boots.get(host) and host not in own:
+        refuse(f"the worker of {host} runs on another machine; run this command there")
+    return host
+
+
+def _tags(host: str) -> list[str]:
+    return ["source:crontab", f"origin-host:{host}"]
+
+
+def _enabled_jobs(client: ApiClient, host: str) -> set[str]:
+    jobs = client.jobs.list(tag=_tags(host), enabled=True)
+    return {f"{job['namespace']}/{job['name']}" for job in jobs}
+
+
+def _check(result: CrontabResult, *, include_ignored: bool) -> None:
+    """Exit unless every line would run as it does under cron."""
+    problems = [
+        f"{row['file']}:{row['line']}: {row['obstacle'] or row['reason']}"
+        for row in result.rows
+        if row["obstacle"] or row["outcome"] == REFUSED
+    ]
+    ignored = {job.line.file for job in result.source_jobs if job.line and job.may_be_ignored}
+    problems += [
+        f"{file}: cron may ignore this file; fix it, remove it or pass --include-ignored"
+        for file in sorted(ignored)
+        if not include_ignored
+    ]
+    if problems or not result.source_jobs:
+        refuse(
+            "\n  ".join(["nothing was switched:", *(problems or ["the crontabs have no lines"])])
+        )

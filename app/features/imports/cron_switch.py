@@ -1,0 +1,148 @@
+"""Hands a machine's jobs from cron to Chronos, or back, so that no run is lost or doubled.
+
+Both start commands only at the beginning of a minute. The switch therefore happens in the middle of
+one, early enough to be undone before the next.
+"""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from datetime import datetime
+from functools import partial
+from typing import Final, NamedTuple
+
+import typer
+
+from app.cli.session import print_notice, refuse
+from app.client.api import ApiClient
+from app.sdk.chronos_client.errors import ApiError, Unreachable
+from engine.core.clock import SystemClock
+
+EARLIEST_S: Final = 8
+LATEST_S: Final = 25
+DEADLINE_S: Final = 40
+"""The seconds of a minute between which a switch begins, and by which it must be complete."""
+SKEW_MAX_S: Final = 4
+STEP_TIMEOUT_S: Final = 8
+UNITS: Final = ("cron", "crond", "cronie")
+
+
+class SwitchFailed(Exception):
+    """A step of the switch did not succeed."""
+
+
+_FAILURES: Final = (
+    SwitchFailed,
+    ApiError,
+    Unreachable,
+    subprocess.TimeoutExpired,
+    KeyboardInterrupt,
+)
+
+
+class CronService(NamedTuple):
+    """The shell commands that stop and start cron, also for later boots."""
+
+    stop: str
+    start: str
+    is_running: bool | None = None
+
+    @classmethod
+    def find(cls, stop: str, start: str) -> CronService:
+        """Return the user's commands, or else those for cron's systemd unit."""
+        if stop and start:
+            return cls(stop, start)
+        for check in () if stop or start else ("is-active", "cat"):
+            for unit in UNITS:
+                if _shell(f"systemctl {check} {unit} 2>&1").returncode == 0:
+                    stop, start = (
+                        f"systemctl {verb} --now {unit}" for verb in ("disable", "enable")
+                    )
+                    return cls(stop, start, is_running=check == "is-active")
+        raise typer.BadParameter(
+            "unless systemd runs cron, give both --stop-command and --start-command"
+        )
+
+
+def _shell(command: str) -> subprocess.CompletedProcess[bytes]:
+    # A daemon that the command starts would keep a pipe open, so its output is not captured.
+    return subprocess.run(  # noqa: S602  # the user's own command
+        command,
+        shell=True,
+        check=False,
+        timeout=STEP_TIMEOUT_S,
+        stdout=subprocess.DEVNULL,
+    )
+
+
+def _run(command: str) -> None:
+    if status := _shell(command).returncode:
+        raise SwitchFailed(f"`{command}` exited with status {status}")
+
+
+def _now_s() -> float:
+    return SystemClock().now_us() / 1e6
+
+
+def check_clock(client: ApiClient) -> None:
+    """Exit unless this machine and the cluster agree on when a minute begins."""
+    before_s = _now_s()
+    second = client.preview_schedule(schedule="* * * * * *", count=1)["next"][0]["utc"]
+    cluster_s = datetime.fromisoformat(second).timestamp()
+    if not before_s - SKEW_MAX_S <= cluster_s <= _now_s() + SKEW_MAX_S:
+        refuse(f"the cluster's clock is {cluster_s - before_s:+.0f} s from this one; correct that")
+
+
+def _enable(client: ApiClient, name: str) -> None:
+    job = client.jobs.enable(name)
+    if job.get("paused") or job.get("needs_review") or job.get("suspended_reason"):
+        raise SwitchFailed(
+            f"{name} is paused, suspended or not approved; see chronosctl status {name}"
+        )
+
+
+def switch(client: ApiClient, jobs: Sequence[str], cron: CronService, *, to_cron: bool) -> None:
+    """Switch the jobs and then cron. If a step fails, undo all of them and exit."""
+    steps: list[tuple[Callable[[], object], Callable[[], object]]] = [
+        (partial(client.jobs.disable, job), partial(client.jobs.enable, job))
+        if to_cron
+        else (partial(_enable, client, job), partial(client.jobs.disable, job))
+        for job in jobs
+    ]
+    stop, start = partial(_run, cron.stop), partial(_run, cron.start)
+    if cron.is_running is not to_cron:
+        steps.append((start, stop) if to_cron else (stop, start))
+    if not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
+        wait_s = (EARLIEST_S - _now_s()) % 60
+        print_notice(f"waiting {wait_s:.0f} s, to switch between two of cron's minutes")
+        time.sleep(wait_s)
+    minute_s, undo = _now_s() // 60 * 60, []
+    for number in (signal.SIGHUP, signal.SIGTERM):  # as when the SSH session ends
+        signal.signal(number, signal.default_int_handler)
+    try:
+        for step, opposite in steps:
+            undo.append(opposite)  # a step that fails may still have had its effect
+            step()
+            if _now_s() > minute_s + DEADLINE_S:
+                raise SwitchFailed("it took too long to end within the minute")
+    except _FAILURES as error:
+        outcome = _undo(undo, "Chronos" if to_cron else "cron")
+        if _now_s() >= minute_s + 60:
+            outcome += "; a minute began meanwhile, so check its runs"
+        refuse(f"the switch failed: {str(error) or 'it was interrupted'}\n{outcome}")
+
+
+def _undo(steps: Sequence[Callable[[], object]], former: str) -> str:
+    """Undo the steps of a switch, and return who runs the jobs now."""
+    outcome = f"{former} is still in charge"
+    for step in reversed(steps):
+        try:
+            step()
+        except _FAILURES as error:
+            outcome = f"undoing it failed too ({error}), so check cron and repeat this command"
+            if isinstance(error, Unreachable):
+                break
+    return outcome

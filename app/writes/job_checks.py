@@ -1,0 +1,69 @@
+"""Finds what would keep a valid job from having its effect: its machine, its mail or Git."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.machine import Machine
+from engine.model.targets import is_login
+from engine.state.view import View
+from engine.timing.parse import is_reboot
+
+
+def why_cannot_run(view: View, spec: JobSpec, node: Machine | None) -> str:
+    """Return why a command could not run now, or "". `node` is what this node allows."""
+    if spec.target is None or spec.protocol != "command":
+        return ""
+    if not spec.labels:
+        refusal = node.refusal(spec.target.options) if node else ""
+        return refusal and f"this node {refusal}"
+    workers = [worker for worker in view.workers() if worker.serves(spec) and not worker.is_lost]
+    for worker in workers:
+        if not worker.machine:
+            return f"the worker {worker.name} has not described its machine; upgrade and restart it"
+        if refusal := worker.machine.refusal(spec.target.options):
+            return f"the worker {worker.name} {refusal}"
+        if is_reboot(spec.schedule) and not worker.machine.boot_id:
+            return f"the worker {worker.name} cannot tell when its machine has booted"
+    return "" if workers else f"no worker with {', '.join(spec.labels)} is connected; start one"
+
+
+def mail_channels(view: View, namespace: str) -> list[str]:
+    """Return the keys of the email channels that a namespace may use, its own first."""
+    return [
+        channel.key
+        for owner in (namespace, "default")
+        for channel in view.resources("channel")
+        if channel.namespace == owner
+        and channel.body.get("where", "").startswith(("smtp:", "smtps:"))
+    ]
+
+
+def job_warnings(view: View, spec: JobSpec, node: Machine | None) -> Iterator[tuple[str, str]]:
+    """Yield the field and the text of each warning about `as_cron` and `mail_output`."""
+    if spec.as_cron and spec.protocol != "command":
+        yield "as_cron", "as_cron has an effect only on commands; remove it"
+    if spec.as_cron and (reason := why_cannot_run(view, spec, node)):
+        yield "dispatch", reason
+    if isinstance(spec.mail_output, str) and not is_login(spec.target):
+        yield "mail_output", "only a command can name recipients, so the alert channels are used"
+    elif isinstance(spec.mail_output, str) and not mail_channels(view, spec.namespace):
+        command = "chronosctl alert channel set mail 'smtp://HOST?to=ADDRESS'"
+        yield "mail_output", f"output is not mailed until there is an email channel: {command}"
+
+
+def why_git_reverts(view: View, job: Job, *, enabled: bool, is_edited: bool = False) -> str:
+    """Return why a sync would undo enabling, disabling or editing a job, or ""."""
+    for repository in view.resources("repository"):
+        record = view.sync_state(repository.name).things.get(f"job/{job.namespace}/{job.name}")
+        heals = (
+            repository.body.get("enabled", True) and repository.body.get("drift", "heal") == "heal"
+        )
+        if record and heals and (is_edited or record.enabled not in (None, enabled)):
+            remedy = "make the change" if is_edited else "change or remove the field enabled"
+            return (
+                f"the repository {repository.name} would revert this; {remedy} in its document "
+                f"of {job.namespace}/{job.name}"
+            )
+    return ""

@@ -1,0 +1,61 @@
+"""The short form of a job document, which has `command` or `url` in place of a whole target."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from engine.core.errors import InvalidDocument, Problem
+
+SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
+CRON_DEFAULTS: Final[dict[str, Any]] = {
+    "timeout": "24h",
+    "concurrency": "allow",
+    "missed_run_policy": "ignore",
+    "retry_policy": {"max_attempts": 1},
+    "guarantee": "at_most_once",
+    "as_cron": True,
+}
+"""As under cron, runs may overlap, and failed, missed or interrupted runs are not repeated."""
+
+
+def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[str, Any]:
+    """Return a job document in its full form. A short one gets the defaults of that form.
+
+    >>> expanded({"name": "ping", "url": "https://example.org"})
+    {'enabled': True, 'name': 'ping', 'webhook': {'url': 'https://example.org'}}
+
+    Raises:
+        InvalidDocument: it has two targets, or a host without a command.
+    """
+    if not isinstance(document, Mapping) or SHORT_FIELDS.isdisjoint(document):
+        return document
+    given = {name: value for name, value in document.items() if value is not None}
+    if "host" in given and "command" not in given:
+        hint = "with dispatch, write labels: {host: NAME} in its command"
+        raise InvalidDocument([Problem("host", "applies only to the field command", hint)])
+    if SHORT_FIELDS.isdisjoint(given):
+        return given
+    defaults = CRON_DEFAULTS if "command" in given else {}
+    return {"enabled": enabled, **defaults, **with_full_target(given)}
+
+
+def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Replace the short fields of a job document or a patch with `webhook` or `dispatch`."""
+    fields = {name: value for name, value in document.items() if name not in SHORT_FIELDS}
+    if not (short := [name for name in ("url", "command", "host") if name in document]):
+        return fields
+    others = [name for name in ("webhook", "dispatch") if document.get(name) is not None]
+    if others := others + (short[1:] if "url" in short else []):
+        hint = "a job has one target; remove one of the two"
+        raise InvalidDocument([Problem(short[0], f"cannot be combined with {others[0]}", hint)])
+    if "url" in short:
+        return fields | {"webhook": {"url": document["url"]}}
+    command = document.get("command", {})
+    options = dict(command) if isinstance(command, Mapping) else {"run": command}
+    if "host" in short:
+        if "labels" in options:
+            hint = "make the host one of the labels"
+            raise InvalidDocument([Problem("host", "cannot be combined with labels", hint)])
+        options["labels"] = {"host": document["host"]}
+    return fields | {"dispatch": {"type": "command", "command": options}}

@@ -1,0 +1,36 @@
+"""What a node or worker knows about the machine on which it runs commands."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Any
+
+from msgspec import Meta, Struct
+
+from engine.core.ids import Instant
+
+
+class Machine(Struct, frozen=True, kw_only=True):
+    """A machine, as its worker reports it.
+
+    Attributes:
+        users: those whom commands may run as, the worker's own first. `*` stands for all.
+        boot_id: differs after each boot. It is empty if the operating system has none.
+        previous_boot_id: the `boot_id` with which the worker last registered.
+    """
+
+    users: tuple[str, ...] = ()
+    modes: tuple[str, ...] = ()
+    timezone: str = ""
+    booted_us: Annotated[Instant, Meta(ge=0, le=1 << 55)] = 0
+    boot_id: str = ""
+    previous_boot_id: str = ""
+
+    def refusal(self, options: Mapping[str, Any]) -> str:
+        """Return why the machine would not run a command with these options, or ""."""
+        if (mode := options.get("mode", "host")) not in self.modes:
+            return f"runs no commands in mode {mode}; start it with --commands {mode}"
+        user = options.get("user")
+        if user and mode == "host" and {user, "*"}.isdisjoint(self.users):
+            return f"runs no commands as {user}; start it as root, and add {user} to its users"
+        return ""

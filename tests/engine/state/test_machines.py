@@ -1,0 +1,92 @@
+"""Tests of jobs that belong to a machine: outages, slots, boots and health."""
+
+import threading
+
+import pytest
+
+from engine.model.machine import Machine
+from engine.state.machines import COPIES_MAX
+from engine.state.messages.workers import DismissWorker, RegisterWorker
+from engine.state.view import View
+from tests.engine.state.test_workers import claim, command, fire, join, waiting
+from tests.kit.jobs import SECOND
+
+
+@pytest.mark.parametrize(
+    ("as_cron", "policy", "kept"),
+    [(True, "ignore", 0), (True, "execute_one", 1), (True, "execute_all", 3), (False, "ignore", 3)],
+)
+def test_fire_times_follow_the_policy_while_the_machine_is_away(as_cron, policy, kept):
+    log, epoch = waiting(command(as_cron=as_cron, missed_run_policy=policy))
+    runs = [fire(log, epoch, at=at * SECOND) for at in (10, 20, 30)]
+    log.now = 45 * SECOND
+    join(log)
+    assert claim(log) == runs[3 - kept :]
+    assert len(log.state.executions) == kept
+
+
+@pytest.mark.parametrize(("joined", "claimed"), [(5, 30), (15, 15)])
+def test_a_slow_claim_or_a_quick_restart_loses_no_run(joined, claimed):
+    log, epoch = waiting(command(as_cron=True, missed_run_policy="ignore"))
+    if joined < 10:
+        log.now = joined * SECOND
+        join(log)
+    run = fire(log, epoch)
+    log.now = claimed * SECOND
+    if joined > 10:
+        join(log)
+    assert claim(log) == [run]
+
+
+def test_a_full_worker_still_gets_the_jobs_of_its_machine_and_the_others_are_reported():
+    log, epoch = waiting(command("a"), command("b", as_cron=True))
+    join(log)
+    for at in range(10, 60, 10):
+        fire(log, epoch, at=at * SECOND)
+    claim(log, most=4)
+    own = fire(log, epoch, "job_b")
+    assert claim(log, turn=2, is_full=True) == [own]
+    view, later = View(log.state, threading.RLock()), log.now + 600 * SECOND
+    assert view.long_waits(later, SECOND) == {"a slot of the worker w1, which is busiest with a": 1}
+    assert view.failing_jobs(log.now) == []
+    assert [job.name for job in view.failing_jobs(later)] == ["a"]
+
+
+def test_a_hanging_job_does_not_pile_up_without_end():
+    log, epoch = waiting(command(as_cron=True))
+    join(log)
+    for turn in range(1, COPIES_MAX + 3):
+        fire(log, epoch, at=10 * turn * SECOND)
+        claim(log, turn=turn)
+    assert len(log.state.executions) == COPIES_MAX
+
+
+def test_reboot_is_due_once_for_each_boot_of_its_own_machine():
+    log, _ = waiting(
+        command("a", schedule="@reboot", as_cron=True),
+        command("b", "web", schedule="@reboot", as_cron=True),
+        command("c", schedule="@reboot"),
+    )
+
+    def due_after(boot, previous, name="w1"):
+        log.state.next_us.clear()
+        machine = Machine(boot_id=boot, previous_boot_id=previous)
+        log.ok(
+            RegisterWorker(
+                worker=name,
+                session="s",
+                labels=("host=db1",),
+                version="",
+                places=1,
+                machine=machine,
+            )
+        )
+        return [*log.state.next_us]
+
+    assert due_after("1", "") == [], "cron has run it in this boot"
+    assert due_after("2", "1") == ["job_a"]
+    assert due_after("2", "1") == [], "a repeated registration"
+    assert due_after("2", "1", "w2") == [], "a second worker of the machine"
+    for session in ("s", ""):
+        log.ok(DismissWorker(worker="w1", session=session))
+    assert due_after("3", "2") == ["job_a"], "although the cluster has forgotten the worker"

@@ -1,0 +1,107 @@
+"""Tests of the short path: `job add`, `status`, short documents, compact exports and pruning."""
+
+import json
+
+import jsonschema
+import pytest
+import yaml
+
+
+def ok(run, *arguments, **options):
+    result = run(*arguments, **options)
+    assert result.exit_code == 0, result.output
+    return result.stdout
+
+
+def read(run, *arguments):
+    return json.loads(ok(run, *arguments, "-o", "json"))
+
+
+def test_one_line_adds_an_enabled_job_with_the_defaults_of_cron(run, monkeypatch):
+    monkeypatch.setenv("TZ", "Asia/Tokyo")
+    added = run(
+        "job", "add", "hi", "-s", "every weekday at 7:30", "--host", "db1", "--", "echo", "a; b"
+    )
+    assert "07:30:00+09:00" in added.stdout, added.output
+    assert "no worker with host=db1" in added.stderr
+    job = read(run, "job", "get", "hi")
+    assert (job["schedule"], job["enabled"], job["timeout"]) == ("30 7 * * 1-5", True, "24h")
+    assert (job["retry_policy"]["max_attempts"], job["dispatch"]["command"]["run"]) == (
+        1,
+        "echo 'a; b'",
+    )
+    ok(run, "job", "set", "hi", "host=db2", "command=date")
+    assert "db2" in ok(run, "status")
+    assert "date" in ok(run, "status", "hi")
+
+
+@pytest.mark.parametrize(
+    "words", ["daily at 3", "daily at 3am except holidays", "never daily at 3am"]
+)
+def test_no_word_of_a_schedule_is_guessed_or_dropped(run, words):
+    assert run("job", "add", "x", "-s", words, "--", "true").exit_code == 2
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        "command: a, url: http://a",
+        "url: http://a, host: b",
+        "command: [a]",
+        "command: a, mail_output: 'a;b'",
+    ],
+)
+def test_a_contradictory_short_document_is_refused(run, fields):
+    assert (
+        run("apply", "-f", "-", stdin=f"{{name: x, schedule: '@daily', {fields}}}").exit_code == 1
+    )
+
+
+def test_49_lines_export_in_500_and_apply_without_a_difference(run):
+    lines = "".join(f"# Task {n}\n{n} 3 * * * www-data /srv/task{n} | gzip >x\n" for n in range(49))
+    options = ("--system", "--host", "web1", "--enable", "--timezone", "Europe/Berlin")
+    ok(run, "import", "crontab", "-", *options, stdin=f"MAILTO=a@example.org\nPATH=/bin\n{lines}")
+    exported = ok(run, "config", "export", "--compact", "--jobs")
+    assert len(exported.splitlines()) <= 500
+    ok(run, "diff", "-f", "-", stdin=exported)
+    schema = jsonschema.Draft202012Validator(json.loads(ok(run, "explain", "job", "--schema")))
+    document = next(yaml.safe_load_all(exported))
+    schema.validate(document)
+    assert not schema.is_valid(document | {"timeuot": "1h"})
+
+
+def move_to_an_empty_cluster(run, *options):
+    exported = ok(run, "config", "export", *options)
+    ok(run, "diff", "-f", "-", stdin=exported)
+    ok(run, "delete", "-f", "-", stdin=exported)
+    ok(run, "apply", "-f", "-", stdin=exported)
+
+
+@pytest.mark.parametrize("options", [(), ("--compact",)])
+def test_fire_times_survive_an_export(run, options):
+    for name, schedule in (("a", "H H * * *"), ("b", "@every 7d")):
+        ok(run, "job", "add", name, "-s", schedule, "--url", "http://127.0.0.1:1/")
+    before = [ok(run, "job", "next", name) for name in "ab"]
+    move_to_an_empty_cluster(run, *options)
+    assert [ok(run, "job", "next", name) for name in "ab"] == before
+
+
+def test_edits_of_an_imported_job_survive_an_export_and_another_import(run):
+    importing = ("import", "crontab", "-", "--host", "db1", "--name", "my.tab")
+    ok(run, *importing, stdin="0 3 * * * dump\n")
+    ok(run, "job", "set", "dump-1", "schedule=0 4 * * *", "command=dump --all")
+    move_to_an_empty_cluster(run)
+    assert "known" in ok(run, *importing, stdin="0 3 * * * dump\n")
+    assert read(run, "job", "get", "dump-1")["schedule"] == "0 4 * * *"
+
+
+def test_pruning_asks_first_and_stays_in_the_namespaces_of_the_documents(run, tmp_path):
+    for name in ("old", "other/kept"):
+        ok(run, "job", "add", name, "-s", "@daily", "--", "true")
+    (file := tmp_path / "jobs.yaml").write_text("{name: new, schedule: '@daily', command: date}")
+    pruning = ("apply", "-f", str(file), "--prune")
+    assert "deleted" in run(*pruning, "--dry-run").stdout
+    assert run(*pruning, stdin="n\n").exit_code == 1
+    assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/old", "other/kept"]
+    ok(run, *pruning, "--yes")
+    assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/new", "other/kept"]
