@@ -204,6 +204,10 @@ def read_events(ics: str, first_year: int, last_year: int) -> Events:
         start = event.decoded("DTSTART")
         events.count_steps(sum(steps_of(rule, start, last_year) for rule in rules_of(event)))
     for series in all_series:
+        revisions = [event for event in series.walk("VEVENT") if "RECURRENCE-ID" not in event]
+        if len(dates := {event.decoded("DTSTART") for event in revisions}) > 1:
+            events.total += len(dates) - 1
+            events.ignored["replaced by a later revision with the same UID"] += len(dates) - 1
         is_recurring = _keep_matching_rules(series, last_year)
         reason, closes = f"outside the years {first_year} to {last_year}", False
         for occurrence in _occurrences(series, years, is_recurring):
@@ -258,7 +262,8 @@ def _series(ics: str) -> list[icalendar.Calendar]:
     if len(calendars) < begun:
         raise _ics_error("is not iCalendar: the text is cut off", "add END:VCALENDAR at the end")
     problems: list[Problem] = []
-    series: dict[tuple[int, str], icalendar.Calendar] = {}
+    series: dict[tuple[int, str, int], icalendar.Calendar] = {}
+    starts: dict[tuple[int, str, str], dict[str, int]] = {}
     for number, calendar in enumerate(calendars):
         if not isinstance(calendar, icalendar.Calendar):
             raise _ics_error("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
@@ -266,7 +271,16 @@ def _series(ics: str) -> list[icalendar.Calendar]:
             problems += [
                 _event_problem(event, position, message) for message in _event_errors(event)
             ]
-            key = (number, str(event.get("UID") or f"\0{position}"))
+            # Some publishers give all events one UID. Only a revision, which has another SEQUENCE,
+            # or an override can move an event, so any other start is a separate event.
+            uid = str(event.get("UID") or f"\0{position}")
+            seen = starts.setdefault((number, uid, str(event.get("SEQUENCE", 0))), {})
+            start = str(event.get("DTSTART"))
+            key = (
+                number,
+                uid,
+                0 if "RECURRENCE-ID" in event else seen.setdefault(start, len(seen)),
+            )
             if key not in series:
                 series[key] = icalendar.Calendar()
                 if zone := calendar.get("X-WR-TIMEZONE"):

@@ -240,3 +240,13 @@ def test_trailing_whitespace_is_kept_only_in_folded_lines() -> None:
 def test_events_are_read_out_of_an_indented_text() -> None:
     text = events("UID:1\nSUMMARY:Closed for\n  all\nDTSTART;VALUE=DATE:20260102")
     assert closed(indent(text, "    ")) == closed(text) == ["2026-01-02..2026-01-02 Closed for all"]
+
+
+def test_events_that_share_a_uid_are_separate_unless_one_is_a_revision() -> None:
+    first, second = (f"UID:a\nSUMMARY:x\nDTSTART;VALUE=DATE:2026050{day}" for day in (1, 4))
+    days = ["2026-05-01..2026-05-01 x", "2026-05-04..2026-05-04 x"]
+    assert closed(events(first, second, first)) == days
+    revised = events(first, f"{second}\nSEQUENCE:1")
+    assert closed(revised) == days[1:]
+    result = read_events(revised, 2026, 2026)
+    assert (result.total, result.ignored.total()) == (2, 1)
