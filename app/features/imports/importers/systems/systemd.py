@@ -48,7 +48,16 @@ _USER_MANAGER: Final = "XDG_RUNTIME_DIR=/run/user/$(id -u) systemctl --user"
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    units = units_of(files, options.encoding)
+    readable = []
+    for file in files:
+        try:
+            # A timer only starts its service, so it can be imported without the service's file.
+            if len(files) > 1 and file.name.endswith(".service"):
+                file.text(options.encoding)
+            readable.append(file)
+        except InvalidDocument as error:
+            yield refused_job(file.name, error.problems[0].reason, error.problems[0].hint)
+    units = units_of(readable, options.encoding)
     for timer_id in units:
         if timer_id.name.endswith(".timer"):
             is_ambiguous = timer_id.is_user and UnitId(timer_id.name) in units
