@@ -110,3 +110,9 @@ def background_analytics(request: pytest.FixtureRequest) -> None:
     """
     is_needed = request.node.get_closest_marker("analytics")
     Node.environment = {} if is_needed else {"CHRONOS_ANALYTICS__ENABLED": "false"}
+
+
+@pytest.fixture(scope="session", autouse=True)
+def isolated_client_settings(tmp_path_factory):
+    """Keep `chronosctl` away from the developer's own default cluster and logins."""
+    os.environ["XDG_CONFIG_HOME"] = str(tmp_path_factory.mktemp("config"))

@@ -1,17 +1,52 @@
-"""Stores one `chronosctl` login session per node, in a file that only its owner can read."""
+"""Stores the default URL of `chronosctl` and one login session per node, in private files."""
 
 from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from app.config.environment import user_config_dir
+from app.config.environment import DEFAULT_NODE_URL, user_config_dir
 from app.sdk.chronos_client.urls import split_urls
 
 NAME: Final = "sessions.json"
+DEFAULT_URL_FILE: Final = "default-url"
+
+
+def default_url() -> str:
+    """Return the URLs that the user has chosen for all commands, including scripts, or ""."""
+    file = user_config_dir() / DEFAULT_URL_FILE
+    return file.read_text("utf-8", "replace").strip() if os.access(file, os.R_OK) else ""
+
+
+def save_default_url(urls: str) -> None:
+    from app.config.generated import write_generated
+
+    write_generated(user_config_dir() / DEFAULT_URL_FILE, f"{urls}\n")
+    sys.stderr.write(f"chronosctl now uses {urls} by default\n")
+
+
+def last_login_url() -> str:
+    """Return the URLs of the latest login, or "" if the command may be meant for the local node.
+
+    Scripts rely on the local default, so it gives way only at a terminal, where the user sees a
+    notice, and only if no local node is running.
+    """
+    sessions = _read() if sys.stderr.isatty() else {}
+    urls = [url for url, session in sessions.items() if session == [*sessions.values()][-1]]
+    address = DEFAULT_NODE_URL.removeprefix("http://")
+    if urls and f"https://{address}" not in urls:
+        import socket
+
+        host, port = address.split(":")
+        with suppress(OSError):
+            socket.create_connection((host, int(port)), 1).close()
+            return ""
+    return ",".join(urls)
 
 
 def token_of(urls: str) -> str | None:
@@ -24,7 +59,8 @@ def token_of(urls: str) -> str | None:
 
 def save_session(urls: str, session: Mapping[str, Any]) -> Path:
     """Save a session returned by the API, to use for all later calls to these nodes."""
-    return _write(_read() | dict.fromkeys(split_urls(urls), session))
+    others = {url: saved for url, saved in _read().items() if url not in split_urls(urls)}
+    return _write(others | dict.fromkeys(split_urls(urls), session))
 
 
 def delete_session(urls: str) -> None:

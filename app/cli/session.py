@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Annotated, Final, NoReturn, TypeVar
 
 import typer
 
-from app.cli.logins import token_of
+from app.cli.logins import default_url, last_login_url, token_of
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning
-from app.config.environment import client_environment
+from app.config.environment import client_environment, has_node_url
 from app.formats.text import NotUnicode
 from engine.core.errors import InvalidDocument, Problem
 
@@ -33,8 +33,8 @@ Url = Annotated[
     typer.Option(
         "--url",
         help=(
-            "URL of a node, or several separated by commas. Defaults to CHRONOS_URL, or else "
-            "http://127.0.0.1:8080."
+            "URL of a node, or several separated by commas. Defaults to CHRONOS_URL, your "
+            "login, or http://127.0.0.1:8080."
         ),
     ),
 ]
@@ -71,10 +71,13 @@ def store_client_options(
 ) -> None:
     """Store the node URL, credentials and read consistency for the command about to run."""
     try:
-        default_url, default_key = client_environment()
+        usual_url, default_key = client_environment()
     except InvalidDocument as error:
         refuse(str(error.problems[0]), WRONG_USAGE)
-    node_url = url or default_url
+    chosen = url or (usual_url if has_node_url() else default_url())
+    remembered = "" if chosen or api_key or default_key else last_login_url()
+    context.meta["remembered_url"] = remembered
+    node_url = chosen or remembered or usual_url
     context.obj = (node_url, api_key or default_key or token_of(node_url), confirmed)
 
 
@@ -94,6 +97,8 @@ def connected(
     from app.client.api import TIMEOUT_S, ApiClient
 
     url, api_key, is_asked_for = context.find_root().obj
+    if context.meta.pop("remembered_url", None) == url:
+        print_notice(f"using {url}, where you last logged in")
     confirmed = confirmed or is_asked_for
     timeout_s = TIMEOUT_S + patience_s
     try:

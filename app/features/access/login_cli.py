@@ -7,9 +7,9 @@ from typing import Annotated
 
 import typer
 
-from app.cli.logins import delete_session, save_session
+from app.cli.logins import delete_session, save_default_url, save_session
 from app.cli.output import write
-from app.cli.session import connected
+from app.cli.session import connected, print_notice
 from app.cli.sso import log_in
 from app.client.errors import ApiError
 from app.config.environment import has_browser
@@ -37,6 +37,10 @@ def login(
             help="With --sso, open a browser on this machine, or only print the login URL.",
         ),
     ] = None,
+    as_default: Annotated[
+        bool,
+        typer.Option("--default", help="Use this URL from now on, in scripts as well."),
+    ] = False,
 ) -> None:
     """Log in with a user name and password, or with single sign-on.
 
@@ -56,8 +60,11 @@ def login(
     urls = ",".join(client.nodes)
     save_session(urls, session)
     write(f"{session['user']} is logged in at {urls} until {session['expires_at']}")
-    if url and urls != usual.rstrip("/"):
+    if as_default:
+        save_default_url(urls)
+    elif url and urls != usual.rstrip("/"):
         write(f"to use this node in other commands, set CHRONOS_URL={urls}")
+        print_notice("or log in with --default to use it for every command, including in scripts")
 
 
 def logout(
