@@ -9,18 +9,23 @@ from __future__ import annotations
 import json
 import os
 import re
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from enum import StrEnum
+from io import TextIOWrapper
 from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
+from typer._click.exceptions import UsageError
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
+from app.cli.completion import add_completion
 from app.cli.conventions import with_global_options, with_namespace_option, with_qualified_jobs
 from app.cli.files import Encoding, remember_encoding
+from app.cli.guidance import GUIDANCE, add_hint, common_commands, examples_of, suggest_commands
 from app.cli.parameters import convert_simple_values, hide_types_of_flags
 from app.cli.session import (
     ApiKey,
@@ -63,8 +68,21 @@ class FeatureCommands(TyperGroup):
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         import_http_libraries()
-        name, command, rest = super().resolve_command(ctx, args)
+        word = args[0]
+        try:
+            name, command, rest = self._click_resolve_command(ctx, args)
+        except UsageError as error:
+            error.message += suggest_commands(self.prefix, word, self.list_commands(ctx))
+            raise
         return name, command and with_global_options(command, ctx.find_root()), rest
+
+    def invoke(self, ctx: Any) -> Any:
+        try:
+            return super().invoke(ctx)
+        except UsageError as error:
+            if not self.prefix:
+                add_hint(error)
+            raise
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         import_help_formatter()
@@ -97,8 +115,11 @@ class FeatureCommands(TyperGroup):
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         if " " in cmd_name:
             return None
-        if (command := self.commands.get(cmd_name) or self._find(cmd_name)) is not None:
-            return with_namespace_option(with_qualified_jobs(command))
+        for word in (cmd_name, *GUIDANCE["synonyms"].get(cmd_name, ())):
+            if (command := self.commands.get(word) or self._find(word)) is not None:
+                command.epilog = examples_of(self.prefix + word) or command.epilog
+                add_completion(command)
+                return with_namespace_option(with_qualified_jobs(command))
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)
         return group if isinstance(group, TyperGroup) else None
@@ -171,7 +192,7 @@ hide_types_of_flags()
 app = typer.Typer(
     cls=FeatureCommands,
     name="chronosctl",
-    help="Manage a Chronos cluster from the command line.",
+    help=f"Manage a Chronos cluster from the command line.\n\n{common_commands()}",
     no_args_is_help=True,
     add_completion=False,
     context_settings={"help_option_names": ["--help", "-h"]},
@@ -205,7 +226,7 @@ class Shell(StrEnum):
 
 @app.command(rich_help_panel=Heading.START.value)
 def completion(shell: Annotated[Shell, typer.Argument(help="The shell that you use.")]) -> None:
-    """Print a shell script that completes commands and options when you press Tab.
+    """Print a shell script that completes commands, options and names when you press Tab.
 
     bash, in ~/.bashrc: source <(chronosctl completion bash)
 
@@ -222,6 +243,9 @@ def completion(shell: Annotated[Shell, typer.Argument(help="The shell that you u
 
 def main() -> None:
     """Entry point of `chronosctl`."""
+    if isinstance(sys.stdout, TextIOWrapper) and sys.stdout.encoding == "ascii":
+        # Escaping other characters instead would corrupt exported documents.
+        sys.stdout.reconfigure(encoding="utf-8", errors="surrogateescape")
     if COMPLETION_VARIABLE in os.environ:
         from typer._completion_classes import completion_init
 
