@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import secrets
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -15,9 +16,9 @@ from typing import Any, Final
 import msgspec
 import typer
 
-from app.client.connection import save_authority
+from app.client.connection import authority_file, save_authority
 from app.config import generated
-from app.config.environment import machine_name
+from app.config.environment import machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
     COMMAND_MODES,
@@ -59,8 +60,8 @@ class NodeOptions:
     raft: str | None
     commands: str | None = None
 
-    def load(self, settings: dict[str, Any]) -> Config:
-        """Return the configuration that the node would have with these generated settings."""
+    def load(self, settings: dict[str, Any] | None) -> Config:
+        """Return the configuration that the node would have with these or its stored settings."""
         flags = {NAME: self.node_id, HTTP: self.http, RAFT: self.raft, COMMAND_MODES: self.commands}
         if self.host:
             config = self._load(flags, settings)
@@ -68,7 +69,7 @@ class NodeOptions:
             flags[RAFT] = self.raft or _with_host(self.host, config.cluster.raft.address)
         return self._load(flags, settings)
 
-    def _load(self, flags: dict[str, Any], settings: dict[str, Any]) -> Config:
+    def _load(self, flags: dict[str, Any], settings: dict[str, Any] | None) -> Config:
         overrides = nested(flags | {"cluster.data_dir": self.data_dir})
         return load_config(self.config, overrides, generated=settings, may_lack=CERTIFICATE_KEYS)
 
@@ -88,12 +89,15 @@ class NodeOptions:
     def _modes(self) -> dict[str, Any]:
         return {} if self.commands is None else {COMMAND_MODES: self.commands}
 
-    def current_settings(self) -> dict[str, Any]:
-        """Return the directory's generated settings, or else those of a new cluster."""
-        new = {SECRET: secrets.token_urlsafe(), "auth.type": "api_key"}
+    def new_settings(self) -> dict[str, Any]:
+        """Return the generated settings of a new cluster."""
         if self.host and self.host.count(":") == 1:
             raise SetupError("--address takes only a host; set the ports with --http and --raft")
-        config = self.load(new)
+        return {SECRET: secrets.token_urlsafe(), "auth.type": "api_key"}
+
+    def current_settings(self) -> dict[str, Any]:
+        """Return the directory's generated settings, or else those of a new cluster."""
+        config = self.load(new := self.new_settings())
         data_dir = config.cluster.data_dir
         for address in (config.server.http.address, config.cluster.raft.address):
             if split_address(address)[0] in ("0.0.0.0", "::"):  # noqa: S104  # refused
@@ -109,7 +113,7 @@ class NodeOptions:
         return (read_generated(data_dir / generated.SETTINGS) or new) | self._modes()
 
 
-def init_node(options: NodeOptions) -> Config:
+def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
     """Generate whatever a new or existing single node lacks, and return its configuration."""
     settings = options.current_settings()
     data_dir = options.load(settings).cluster.data_dir
@@ -118,7 +122,7 @@ def init_node(options: NodeOptions) -> Config:
         settings[STRICT_SETTING] = True  # the nodes that join inherit it
         if stored.membership.sealed_secret:
             settings |= _former_secret(stored.membership, data_dir)
-    config = options.load(_identity(stored) | settings)
+    config = options.load({NAME: default_name} | _identity(stored) | settings)
     if config.cluster.raft.peers or stored.membership.addresses - {stored.address}:
         if settings.get(RAFT) == config.cluster.raft.address:
             write_generated(data_dir / generated.SETTINGS, settings)
@@ -129,15 +133,41 @@ def init_node(options: NodeOptions) -> Config:
         )
     if config.auth.type == "none":
         raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
+    if not data_dir.is_absolute():
+        check_other_cluster(config, f"*/{data_dir}")
     check_ports(config)
+    saved_ca, other_ca = authority_file(f"https://{config.server.http.address}"), ""
+    if saved_ca.exists() and not (data_dir / "raft").exists():
+        other_ca = saved_ca.read_text("ascii")
+        _notify(
+            f"warning: creating an empty cluster in {data_dir.absolute()}, although another one "
+            f"has used this address. Its CA stays in {saved_ca}. To start that cluster instead, "
+            "stop this one, and name its directory with --data-dir"
+        )
     if (backups := datadir.default_backup_folder(data_dir)).is_dir():
         settings.setdefault("cluster.backup_folders", [str(backups)])
     with datadir.lock_data_dir(data_dir):
         _record_setup(config, settings[SECRET])
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
             create_ca(data_dir)
-        _save(config, settings, [])
+        _save(config, settings, [], other_ca)
     return config
+
+
+def check_other_cluster(config: Config, pattern: str) -> None:
+    """Refuse to create a cluster at the address of a node whose directory matches a pattern."""
+    data_dir, other = config.cluster.data_dir, read_generated(_node_record(config)).get("data_dir")
+    exists = other and Path(other).match(pattern) and Path(other, "raft").exists()
+    if exists and not (data_dir / "raft").exists():
+        raise SetupError(
+            f"the node at {config.server.http.address} already has a data directory; start it with "
+            f"--data-dir {other}, or create an empty cluster with --data-dir {data_dir.absolute()}"
+        )
+
+
+def _node_record(config: Config) -> Path:
+    """Return the user's file that names the data directory of the node at this address."""
+    return user_config_dir() / "nodes" / f"{config.server.http.address}.json"
 
 
 def _record_setup(config: Config, secret: str) -> None:
@@ -276,16 +306,20 @@ def _report_settings(config: Config, offer: JoinResponse) -> None:
         )
 
 
-def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
+def _save(config: Config, settings: dict[str, Any], urls: list[str], other_ca: str = "") -> None:
     """Write the node's certificate and settings, and let this user's clients trust the CA."""
     data_dir, http = config.cluster.data_dir, config.server.http
     if (authority := data_dir / generated.CA_CERTIFICATE).exists():
         renew_certificate(config)
         try:
             for url in (f"https://{http.address}", *urls):
-                save_authority(url, authority.read_text("ascii"))
+                file, certificate = authority_file(url), authority.read_text("ascii")
+                if not (file.exists() and certificate in file.read_text("ascii")):
+                    save_authority(url, certificate + other_ca)
         except OSError as error:
             _notify(f"warning: set CHRONOS_CA_FILE={authority} for chronosctl ({error})")
+    with suppress(OSError):  # a service user may have no home directory
+        write_generated(_node_record(config), {"data_dir": str(data_dir.absolute())})
     tls = explicit_settings(http.tls, "server.http.tls.")
     tls |= {key: str(value.absolute()) for key, value in tls.items() if isinstance(value, Path)}
     write_generated(data_dir / generated.SETTINGS, settings | _own_settings(config) | tls)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -11,9 +12,14 @@ from app.cli.serve import ConfigFile, DataDir, Http, NodeId, Raft, report_errors
 from app.config.generated import CA_KEY
 from app.config.load import Config
 from app.features.setup.protocol import SetupError, Token
-from app.features.workers.agent_cli import DATA, Commands, Labels, worker
+from app.features.setup.systemd import require_systemd, system_path
+from app.features.workers.agent_cli import DATA, Commands, Labels, Users, worker
 from app.node.terminal_libraries import skip_terminal_libraries
 
+if TYPE_CHECKING:
+    from app.features.setup.node_setup import NodeOptions
+
+WORKER_SERVICE_DATA = "var/lib/chronos-worker"
 Host = Annotated[
     str | None,
     typer.Option(
@@ -24,6 +30,12 @@ Host = Annotated[
 ]
 NoStart = Annotated[
     bool, typer.Option("--no-start", help="Prepare the data directory, and then exit.")
+]
+AsService = Annotated[
+    bool, typer.Option("--service", help="Install and start a systemd service, and then exit.")
+]
+WithWorker = Annotated[
+    bool, typer.Option("--worker", help="With --service, also install a worker beside the node.")
 ]
 
 
@@ -36,6 +48,9 @@ def init(
     commands: Commands = None,
     config: ConfigFile = None,
     no_start: NoStart = False,
+    service: AsService = False,
+    with_worker: WithWorker = False,
+    users: Users = None,
 ) -> None:
     """Create a cluster with TLS and logins, run its first node, and print the join commands.
 
@@ -46,7 +61,12 @@ def init(
     from app.features.setup.welcome import Welcome
 
     with report_errors():
-        settings = init_node(NodeOptions(config, data_dir, node_id, address, http, raft, commands))
+        _check_service_flags(service, with_worker, no_start, users)
+        options = NodeOptions(config, data_dir, node_id, address, http, raft, commands)
+        if service:
+            _install_node(options, None, with_worker, users=users)
+            return
+        settings = init_node(options)
     Welcome.is_requested = True
     _start_node(settings, no_start=no_start)
 
@@ -80,6 +100,9 @@ def join(
         ),
     ] = False,
     no_start: NoStart = False,
+    service: AsService = False,
+    with_worker: WithWorker = False,
+    users: Users = None,
 ) -> None:
     """Join a cluster as a node or as a worker, depending on the token, and keep running.
 
@@ -88,34 +111,73 @@ def join(
     skip_terminal_libraries()
     with report_errors():
         parsed = Token.parse(token)
+        _check_service_flags(service, with_worker, no_start, users if parsed.role == "node" else "")
         if parsed.role == "node":
             from app.features.setup.node_setup import NodeOptions, join_node
 
-            if labels or commands:
+            if (labels or commands) and not with_worker:
                 raise SetupError(
                     "--labels and --commands need a worker token; a node gets the cluster's modes"
                 )
             options = NodeOptions(config, data_dir, name, address, http, raft)
-            _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
+            if service:
+                _install_node(
+                    options,
+                    parsed,
+                    with_worker,
+                    replace=replace,
+                    labels=labels,
+                    commands=commands,
+                    users=users,
+                )
+            else:
+                _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
             return
-        from app.features.setup.worker_setup import join_worker
+        from app.features.setup.worker_setup import WorkerSetup, join_worker
 
         if address or http or raft:
             raise SetupError("--address, --http and --raft need a node token, not a worker token")
-        data_dir = data_dir or DATA
-        join_worker(
-            parsed,
-            data_dir,
-            config=config,
-            name=name,
-            labels=labels,
-            commands=commands,
-            replace=replace,
-        )
+        data_dir = data_dir or (system_path(WORKER_SERVICE_DATA) if service else DATA)
+        setup = WorkerSetup(data_dir.absolute(), config, name, labels, commands, users)
+        if service:
+            setup.install(parsed, replace=replace)
+            return
+        join_worker(setup, parsed, replace=replace)
     if no_start:
         _print_start_command("worker", data_dir, config)
     else:
-        worker(commands=commands, data_dir=data_dir, config=config)
+        worker(commands=commands, users=users, data_dir=data_dir, config=config)
+
+
+def _check_service_flags(
+    service: bool, with_worker: bool, no_start: bool, node_users: str | None
+) -> None:
+    if (with_worker and not service) or (node_users and not with_worker):
+        raise SetupError("to run a worker beside a node, use both --service and --worker")
+    if service and no_start:
+        raise SetupError("--service starts the service; leave out either it or --no-start")
+    if service:
+        require_systemd()
+        if names := [name for name in os.environ if name.startswith("CHRONOS_") and "__" in name]:
+            raise SetupError(
+                f"a service does not inherit {', '.join(names)}; move these settings to a file, "
+                "and name it with --config"
+            )
+
+
+def _install_node(
+    options: NodeOptions,
+    token: Token | None,
+    with_worker: bool,
+    *,
+    replace: bool = False,
+    **worker_flags: Any,
+) -> None:
+    from app.features.setup.node_service import install_node
+    from app.features.setup.worker_setup import WorkerSetup
+
+    setup = WorkerSetup(system_path(WORKER_SERVICE_DATA), **worker_flags) if with_worker else None
+    install_node(options, token, setup, replace=replace)
 
 
 def _start_node(config: Config, *, no_start: bool) -> None:

@@ -8,6 +8,7 @@ import sys
 from typing import ClassVar, Final
 
 from app.config.generated import FOLDER, read_generated, write_generated
+from app.config.load import Config
 from app.features.setup.certificates import generated_ca
 from app.features.setup.protocol import fingerprint
 from app.features.setup.tokens import DEFAULT_TTL, create_token
@@ -20,11 +21,14 @@ from engine.state.command_leases import is_command
 
 PRINTED: Final = f"{FOLDER}/welcome.json"
 """Names the cluster whose first tokens were printed, so that restarts do not create more."""
+REQUEST: Final = f"{FOLDER}/service-request.json"
+RESPONSE: Final = f"{FOLDER}/service-response.json"
+"""`--service` gets the instructions through these files, which keeps tokens out of the journal."""
 POLL_INTERVAL_S: Final = 0.2
 
 
 class Welcome:
-    """Prints the instructions to standard error, if `chronos init` has set `is_requested`."""
+    """Prints the instructions if `is_requested` is set, or responds to `REQUEST`."""
 
     is_requested: ClassVar[bool] = False
 
@@ -32,27 +36,30 @@ class Welcome:
         self._node = node
 
     async def run(self) -> None:
-        if not self.is_requested:
+        node = self._node
+        request = read_generated(node.data_dir / REQUEST)
+        if not (self.is_requested or request):
             return
-        while not self._can_log_in():  # noqa: ASYNC110  # the state has no event for this
+        is_init = self.is_requested or request["init"]
+        while (is_init and not self._can_log_in()) or (request and node.control.health_problem()):  # noqa: ASYNC110  # the state has no event for this
             await asyncio.sleep(POLL_INTERVAL_S)
-        sys.stderr.write(self._login_text() + await self._join_text() + "\n")
+        text, token = login_text(node.config), ""
+        if request.get("worker"):
+            _, token = await create_token(node, "worker", parse_duration("10m"), "first start")
+        if is_init:
+            text += self._warnings() + await self._join_text()
+        if self.is_requested:
+            sys.stderr.write(text + "\n")
+        else:
+            write_generated(node.data_dir / RESPONSE, {"text": text, "token": token})
 
     def _can_log_in(self) -> bool:
         node = self._node
         has_user = any(user.own.get(PASSWORD) for user in node.view.resources("user"))
         return bool(node.control.leader() and (has_user or node.config.auth.keys))
 
-    def _login_text(self) -> str:
-        config = self._node.config
-        url, password = config.server.http.url(), self._node.data_dir.absolute() / ADMIN_PASSWORD
-        user = f" --user admin < {shlex.quote(str(password))}" if password.exists() else ""
-        text = f"\nChronos is running at {url}\n\nTo log in:\n  chronosctl login {url}{user}\n"
-        if authority := generated_ca(config):
-            text += (
-                "As another user or on another machine, first run:\n"
-                f"  chronosctl cluster trust {url} {fingerprint(authority)}\n"
-            )
+    def _warnings(self) -> str:
+        config, text = self._node.config, ""
         jobs = self._node.view.jobs()
         if not config.dispatcher.commands.modes and any(map(_runs_on_node, jobs)):
             text += "\nSome jobs run commands on the nodes, and fail unless you set --commands.\n"
@@ -65,12 +72,27 @@ class Welcome:
         cluster = {"cluster_id": node.replication.raft.membership.cluster_id}
         if read_generated(node.data_dir / PRINTED) == cluster:
             return "\nTo add a machine, get a token with: chronosctl cluster token create\n"
-        text = ""
+        text, flag = "", "" if self.is_requested else " --service"
         for role in ("node", "worker"):
             _, token = await create_token(node, role, parse_duration(DEFAULT_TTL), "first start")
-            text += f"\nTo add {role}s within {DEFAULT_TTL}, run on each:\n  chronos join {token}\n"
+            text += (
+                f"\nTo add {role}s within {DEFAULT_TTL}, run on each:\n"
+                f"  chronos join {token}{flag}\n"
+            )
         write_generated(node.data_dir / PRINTED, cluster)
         return text
+
+
+def login_text(config: Config) -> str:
+    url, password = config.server.http.url(), config.cluster.data_dir.absolute() / ADMIN_PASSWORD
+    user = f" --user admin < {shlex.quote(str(password))}" if password.exists() else ""
+    text = f"\nChronos is running at {url}\n\nTo log in:\n  chronosctl login {url}{user}\n"
+    if authority := generated_ca(config):
+        text += (
+            "As another user or on another machine, first run:\n"
+            f"  chronosctl cluster trust {url} {fingerprint(authority)}\n"
+        )
+    return text
 
 
 def _runs_on_node(job: Job) -> bool:

@@ -1,34 +1,87 @@
-"""Prepares a worker's data directory for `chronos join`."""
+"""Prepares a worker's data directory and service for `chronos join`."""
 
 from __future__ import annotations
 
+import dataclasses
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Final
 
 import typer
 
 from app.auth.keys import digest, new_key_secret
+from app.cli.logins import default_url, save_default_url
+from app.client.connection import save_authority
 from app.config import generated
 from app.config.environment import machine_name
 from app.config.generated import COMMAND_MODES, nested, read_generated, write_generated
 from app.config.load import load_config
+from app.config.sections import CommandSettings
 from app.features.setup.client import own_authority, request_join
 from app.features.setup.protocol import SetupError, Token
+from app.features.setup.systemd import SystemService
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent_cli import parse_labels
 from app.node import datadir
 
+USERS: Final = "dispatcher.commands.users"
+MEMBERS: Final = "nodes.txt"
+"""The file in which a worker stores the nodes' URLs, once it has registered."""
 
-def join_worker(
-    token: Token,
-    data_dir: Path,
-    *,
-    config: Path | None,
-    name: str | None,
-    labels: list[str] | None,
-    commands: str | None,
-    replace: bool,
-) -> None:
+
+@dataclass(frozen=True)
+class WorkerSetup:
+    """The command-line options that describe a worker, and the installation of its service."""
+
+    data_dir: Path
+    config: Path | None = None
+    name: str | None = None
+    labels: list[str] | None = None
+    commands: str | None = None
+    users: str | None = None
+
+    def allowed_commands(self) -> CommandSettings:
+        """Validate the options, and return how the worker would run commands."""
+        parse_labels(self.labels or [])
+        stored = {COMMAND_MODES: "host"} | read_generated(self.data_dir / generated.SETTINGS)
+        flags = nested({COMMAND_MODES: self.commands, USERS: self.users})
+        return load_config(self.config, flags, generated=stored).dispatcher.commands
+
+    def _service(self) -> SystemService:
+        user = "root" if self.allowed_commands().users else ""
+        return SystemService("chronos-worker", self.data_dir, self.config, self, user)
+
+    def is_ready(self) -> bool:
+        """Return whether the service is running with these options, and has registered."""
+        return self._service().is_current() and (self.data_dir / MEMBERS).exists()
+
+    def install(self, token: Token, node_name: str = "", *, replace: bool) -> None:
+        """Join, and wait until the service has registered. Beside a node, use that node's name."""
+        file, members = self.data_dir / generated.WORKER, self.data_dir / MEMBERS
+        service, stored = self._service(), read_generated(file)
+        if not (self.is_ready() and stored.get("cluster_id") == token.cluster_id):
+            name = self.name or stored.get("name") or node_name or machine_name()
+            labels = [f"host={name}", *(self.labels or stored.get("labels") or ())]
+            options = dataclasses.replace(self, name=name, labels=list(dict.fromkeys(labels)))
+            with service.reinstall():
+                join_worker(options, token, replace=replace)
+                stored = read_generated(file)
+                if members.exists():  # keep its URLs, and wait for the worker to write it again
+                    urls = dict.fromkeys([*stored["urls"], *members.read_text("utf-8").split()])
+                    write_generated(file, stored | {"urls": list(urls)})
+                    members.unlink()
+            service.wait_for(members)
+        typer.echo(f"The worker {stored['name']} is running as {service.name}.service", err=True)
+        if not (node_name or default_url()):
+            authority = self.data_dir / generated.CA_CERTIFICATE
+            for url in stored["urls"] if authority.exists() else ():
+                save_authority(url, authority.read_text("utf-8"))
+            save_default_url(",".join(stored["urls"]))
+
+
+def join_worker(options: WorkerSetup, token: Token, *, replace: bool) -> None:
     """Get an API key unless this token already gave one, and store the worker's options."""
+    data_dir = options.data_dir
     worker = read_generated(data_dir / generated.WORKER)
     settings = read_generated(data_dir / generated.SETTINGS)
     if (data_dir / "raft").exists() or "cluster.node_id" in settings:
@@ -39,11 +92,8 @@ def join_worker(
             f"{data_dir} holds the data of another cluster; choose another directory with "
             "--data-dir, or set that data aside with --replace"
         )
-    allowed = load_config(
-        config, nested({COMMAND_MODES: commands}), generated={COMMAND_MODES: "host"} | settings
-    )
-    parse_labels(labels or [])
-    name = name or worker.get("name") or machine_name()
+    allowed = options.allowed_commands()
+    name = options.name or worker.get("name") or machine_name()
     Journal(data_dir).close()  # fails if the directory is unwritable or in use
     if worker.get("token_name") != token.name:
         key, authority = new_key_secret(), own_authority(request_join(token))
@@ -61,7 +111,9 @@ def join_worker(
             "urls": response.urls,
             "api_key": key,
         }
-    worker |= {"name": name, "labels": labels or worker.get("labels")}
-    settings[COMMAND_MODES] = allowed.dispatcher.commands.modes
+    worker |= {"name": name, "labels": options.labels or worker.get("labels")}
+    settings[COMMAND_MODES] = allowed.modes
+    if options.users is not None:
+        settings[USERS] = allowed.users
     write_generated(data_dir / generated.SETTINGS, settings)
     write_generated(data_dir / generated.WORKER, worker)
