@@ -6572,7 +6572,7 @@ class PlannedCost(TypedDict):
 
 
 class PlannedNight(TypedDict):
-    """Proposed start times. `why` says why there are none, or warns of an exceeded peak."""
+    """Proposed start times. `why` says why there are none, or has warnings."""
 
     measure: Literal["jobs", "cpu", "memory"]
     moves: list[NightMove]

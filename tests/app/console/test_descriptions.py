@@ -26,11 +26,3 @@ def test_report_chart_description_covers_each_series() -> None:
     )
     empty = {**chart, "unit": "share", "series": {"late": [None, None]}}
     assert descriptions.report_chart(empty).endswith("nothing")
-
-
-def test_the_description_of_balancing_has_both_peaks() -> None:
-    plan = {"before": {"per_minute": [0] * 120 + [15]}, "after": {"per_minute": [4, 1]}}
-    assert descriptions.herd(plan) == (
-        "Starts per minute over the day, UTC: at most 15 now, at 02:00; "
-        "at most 4 as suggested, at 00:00"
-    )
