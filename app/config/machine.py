@@ -9,6 +9,7 @@ import re
 import struct
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from importlib.resources import files
 from pathlib import Path
 from zoneinfo import TZPATH, ZoneInfo, available_timezones
 
@@ -65,7 +66,10 @@ def machine_timezone(root: Path = Path("/")) -> str:
         available_timezones() - {"localtime"},
         key=lambda name: (
             name not in (stated, "UTC"),
-            all(_bytes(Path(folder, name)) != rules for folder in TZPATH),
+            all(
+                _bytes(Path(folder, name)) != rules
+                for folder in (*TZPATH, f"{files('tzdata')}/zoneinfo")
+            ),
             name,
         ),
     )

@@ -27,13 +27,14 @@ getting-started/migrate-from-crontab:
   setup: |
     echo '0 3 * * * /srv/backup.sh' > user
     mkdir -p root/etc && echo '0 3 * * * root /srv/backup.sh' > root/etc/crontab
-    chronosctl import crontab --machine root --host db1
   replace:
     crontab -l: cat user
     /etc/crontab: root/etc/crontab
-    --machine /: --machine root
-    sleep $: echo $
-    systemctl: echo
+  skip:
+    chronos: &journey tests/features/imports/test_adoption_cluster.py runs these commands
+    login: *journey
+    cron adopt: *journey
+    cron restore: *journey
 getting-started/tutorial:
   replace:
     RUN_ID: $(last '^exe_\w+')

@@ -190,9 +190,7 @@ def crontab(
     print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
     if not enable and counts[IMPORTED] and not dry_run:
         print_notice("the jobs are disabled, so that nothing runs in both cron and Chronos")
-        print_notice(
-            manual_hint("getting-started/migrate-from-crontab#switch-from-cron-to-chronos")
-        )
+        print_notice(manual_hint("getting-started/migrate-from-crontab#switch-by-hand"))
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)
 

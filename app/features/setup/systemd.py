@@ -74,6 +74,8 @@ class SystemService:
         text = re.sub(replaced, "", text.replace("\\\n", ""))
         if re.search(r'"/(home|root)/', f'{command} "{SOURCE}/" "{sys.base_prefix}/"'):
             text = text.replace("ProtectHome=yes", "ProtectHome=read-only")
+        if self.name == "chronos-worker":  # as under cron, daemons and other commands carry on
+            text = text.replace("KillMode=mixed", "KillMode=process\nOOMPolicy=continue")
         folder = _quoted(self.data_dir)
         return text.replace("ReadWritePaths=", f"ReadWritePaths={folder} ").replace(
             "\n[Service]\n",

@@ -211,3 +211,18 @@ async def test_a_failing_sync_opens_an_incident(tmp_path, monkeypatch, webhook, 
             await client.patch("/api/v1/repositories/jobs", json={"enabled": False})
             status = await client.get("/api/v1/cluster/status")
             assert title not in status.text
+
+
+async def test_switching_a_job_of_a_machine_is_refused_if_git_would_revert_it(tmp_path):
+    short = "kind: job\nname: {}\nschedule: '@daily'\ncommand: date\n"
+    async with synced_repository(tmp_path) as (forge, keeper):
+        forge.commit(
+            {"a.yaml": short.format("a") + "enabled: false\n", "b.yaml": short.format("b")}
+        )
+        await keeper.look()
+        assert is_enabled(keeper, "b")
+        await keeper.post("jobs/default/b/disable", None)
+        with pytest.raises(AssertionError, match="repository ops would revert"):
+            await keeper.post("jobs/default/a/enable", None)
+        await keeper.now()
+        assert (is_enabled(keeper, "a"), is_enabled(keeper, "b")) == (False, False)

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta
@@ -109,6 +110,13 @@ class Machine:
 
         Its clock stands still just before that minute until it has started, and then in it.
         """
+        with self.cron(minute) as process:
+            wait_for(lambda: any(self.path("srv/records").iterdir()), what="a first command")
+            wait_for(lambda: _is_cron_idle(process), what="the end of cron's commands")
+
+    @contextmanager
+    def cron(self, minute: datetime) -> Iterator[subprocess.Popen[bytes]]:
+        """Start cron, and let one minute begin. Its mails are written to `/tmp/mail.*`."""
         library = require_program("/usr/lib/*/faketime/libfaketime.so.1", "faketime")
         variables = {
             "LD_PRELOAD": library,
@@ -116,6 +124,8 @@ class Machine:
             "FAKETIME_NO_CACHE": "1",
         }
         options = [word for variable in variables.items() for word in ("--setenv", *variable)]
+        self.write("opt/sendmail", '#!/bin/sh\ncat > "$(mktemp /tmp/mail.XXXXXX)"\n', mode=0o755)
+        options += ["--tmpfs", "/usr/sbin", "--symlink", "/opt/sendmail", "/usr/sbin/sendmail"]
         self._set_clock(minute - timedelta(seconds=1))
         command = self._isolated(*options, "--unshare-net", "--as-pid-1", "/opt/cron", "-f")
         # A shell that starts the tests in the background makes them ignore some signals.
@@ -124,8 +134,29 @@ class Machine:
             try:
                 wait_for(lambda: _is_cron_idle(process), what="cron has started")
                 self._set_clock(minute)
-                wait_for(lambda: any(self.path("srv/records").iterdir()), what="a first command")
-                wait_for(lambda: _is_cron_idle(process), what="the end of cron's commands")
+                yield process
+            finally:
+                process.kill()
+
+    def boot(self) -> None:
+        self.path("run/crond.reboot").unlink(missing_ok=True)
+        self.write("run/boot_id", str(uuid.uuid4()))
+
+    @contextmanager
+    def worker(self, node: Node) -> Iterator[None]:
+        """Run the worker of the host `web1`, and then kill it."""
+        boot = ("--ro-bind", str(self.path("run/boot_id")), "/proc/sys/kernel/random/boot_id")
+        command = self._python("app.cli.serve", "worker", "--node", node.url, mounts=boot)
+        command += ["--data-dir", "/var/lib/worker", "--config", "/etc/chronos.json"]
+
+        def starts():
+            return [each["since"] for each in node.request("GET", "/api/v1/workers")["workers"]]
+
+        before = starts()
+        with subprocess.Popen([*command, "--labels", "host=web1"], env={}) as process:
+            try:
+                wait_for(lambda: starts() != before, what="the worker's registration")
+                yield
             finally:
                 process.kill()
 
@@ -167,9 +198,9 @@ class Machine:
         self.write("run/clock.new", f"{time:%Y-%m-%d %H:%M:%S}\n")
         self.path("run/clock.new").replace(self.path("run/clock"))
 
-    def _python(self, *arguments: str) -> list[str]:
+    def _python(self, *arguments: str, mounts: tuple[str, ...] = ()) -> list[str]:
         folders = sorted({str(ROOT), sys.prefix, sys.base_prefix})
-        mounts = [word for folder in folders for word in ("--ro-bind", folder, folder)]
+        mounts += tuple(word for folder in folders for word in ("--ro-bind", folder, folder))
         return self._isolated(*mounts, "--chdir", str(ROOT), sys.executable, "-m", *arguments)
 
     def _isolated(self, *arguments: str) -> list[str]:

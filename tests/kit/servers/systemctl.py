@@ -111,7 +111,7 @@ class Host:
                 state, code = ("enabled", 0) if enabled.exists() else ("disabled", 1)
             sys.stdout.write("" if "--quiet" in arguments else f"{state}\n")
             return code
-        if verb not in ("enable", "disable", "start", "stop", "restart"):
+        if verb not in ("cat", "enable", "disable", "start", "stop", "restart"):
             return f"Unknown command verb {verb}."
         if not (self.units / f"{name}.service").exists():
             return f"Unit {name}.service not found."

@@ -1,0 +1,59 @@
+"""Tests that `cron adopt` leaves cron in charge unless every line will run."""
+
+import shutil
+from importlib.resources import files
+
+import pytest
+
+from app.config.machine import boot_id, machine_timezone
+from app.features.imports import cron_cli, cron_switch
+from tests.features.imports.test_crontab_origins import jobs, write
+
+
+@pytest.fixture
+def adopt(run, tmp_path, monkeypatch):
+    monkeypatch.setattr(cron_switch, "_now_s", lambda: 10)
+    monkeypatch.setattr(cron_switch.signal, "signal", lambda *_: None)
+    write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest\n")
+    running = write(tmp_path / "running", "")
+    own_host = cron_cli._own_host
+
+    def adopt(users=("*",), stop=f"rm {running}"):
+        def register(client, host):
+            machine = {"users": users, "modes": ["host"], "boot_id": boot_id()}
+            worker = {"session": "s", "labels": {"host": "web1"}, "machine": machine}
+            client.request("PUT", "/api/v1/workers/web1", document=worker)
+            return own_host(client, host)
+
+        monkeypatch.setattr(cron_cli, "_own_host", register)
+        commands = ("--stop-command", stop, "--start-command", f"touch {running}")
+        result = run("cron", "adopt", "--root", str(tmp_path), "--host", "web1", "--yes", *commands)
+        is_adopted = result.exit_code == 0
+        assert {job["enabled"] for job in jobs(run)} <= {is_adopted}
+        assert running.exists() is not is_adopted
+        return result.output
+
+    return adopt
+
+
+def test_what_would_not_run_is_named(adopt, tmp_path):
+    assert "runs no commands as www-data" in adopt(users=["root"])
+    assert "clock" in adopt()
+    write(tmp_path / "etc/cron.d/old", "0 3 * * * root /srv/old")
+    assert "--include-ignored" in adopt()
+
+
+def test_a_failed_step_is_undone_and_can_be_repeated(adopt, tmp_path, monkeypatch):
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    assert "cron is still in charge" in adopt(stop=f"rm {tmp_path}/running; false")
+    write(tmp_path / "etc/cron.d/update.master", "0 3 * * * root /srv/update\n")
+    write(tmp_path / "etc/os-release", 'ID=rocky\nID_LIKE="rhel fedora"\n')
+    assert "Chronos runs the jobs of web1" in adopt()
+
+
+def test_the_zone_is_read_from_a_copied_file(tmp_path):
+    write(tmp_path / "etc/timezone", "Etc/UTC\n")
+    shutil.copy(files("tzdata") / "zoneinfo/Asia/Tokyo", tmp_path / "etc/localtime")
+    assert machine_timezone(tmp_path) == "Asia/Tokyo"
+    write(tmp_path / "etc/localtime", "damaged")
+    assert machine_timezone(tmp_path) == ""
