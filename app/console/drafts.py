@@ -8,8 +8,10 @@ together, the text is a copy of the shared one.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from copy import deepcopy
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Literal, TypedDict
 
 import streamlit as st
@@ -52,6 +54,7 @@ class Draft:
         reset_id: identifies a request that all editors discard their changes; "" if there is none.
         base: the values that the fields made with `field` start from. It is emptied when the text
             is edited directly, so that the form starts again from the new text.
+        backup: the copy from which `surviving_reload` restores the draft.
     """
 
     name: str
@@ -66,6 +69,7 @@ class Draft:
     saved: tuple[int, str] | None = None
     reset_id: str = ""
     base: Mapping[str, Any] = field(default_factory=dict)
+    backup: dict[str, Any] = field(default_factory=dict)
     _form_number: int = 0
     _initial_values: dict[str, Any] = field(default_factory=dict)
 
@@ -92,10 +96,11 @@ class Draft:
 
     def record_initial_values(self) -> None:
         """Record the initial values of the form fields that have just appeared on the page."""
-        for key in self._field_keys():
+        for key in self.field_keys():
             self._initial_values.setdefault(key, st.session_state[key])
 
-    def _field_keys(self) -> list[str]:
+    def field_keys(self) -> list[str]:
+        """Return the session state keys of the form's fields."""
         return [key for key in map(str, st.session_state) if key.startswith(f"{self.identity}.")]
 
     def restart_form(self) -> None:
@@ -106,7 +111,7 @@ class Draft:
         self.base = {}
 
     def _clear_fields(self) -> None:
-        for key in self._field_keys():
+        for key in self.field_keys():
             del st.session_state[key]
         self._initial_values.clear()
         self.restart_form()
@@ -188,6 +193,7 @@ class Draft:
     def close(self) -> None:
         """Remove the draft from this tab, without changing the text that other editors share."""
         self._clear_fields()
+        self.backup.clear()
         st.session_state.pop(_DRAFT_KEY_PREFIX + self.name, None)
 
 
@@ -212,6 +218,39 @@ def draft_of(name: str, stored: Mapping[str, Any], version: int = 0) -> Draft:
     draft = draft or yaml_draft_for(name, text, version)
     draft.stored = version, text
     return draft
+
+
+@st.cache_resource(max_entries=500, ttl="12h", show_spinner=False)
+def _backup(key: tuple[str, str, str]) -> dict[str, Any]:  # the cache's key
+    """Return the memory, shared by all sessions, for a user's draft with a name and an ID."""
+    return {}
+
+
+@contextmanager
+def surviving_reload(user: str, name: str, document: Mapping[str, Any]) -> Iterator[Draft]:
+    """Yield the draft of a new resource, and retain it with its fields in the console's memory.
+
+    A reload starts a new session, which finds the draft by its user and the random ID in the URL.
+    """
+    is_reload = DRAFT_PARAM in st.query_params and not open_draft(name)
+    if is_reload and (backup := _backup((user, name, st.query_params[DRAFT_PARAM]))):
+        # A new ID keeps a duplicated tab independent of the original.
+        draft = replace(backup["draft"], identity=new_request_id(), browser_text=None)
+        st.session_state[_DRAFT_KEY_PREFIX + name] = draft
+        st.session_state.update(
+            {draft.identity + key: value for key, value in backup["fields"].items()}
+        )
+        backup.clear()
+    draft = draft_of(name, document)
+    yield draft
+    if draft.is_changed or draft.backup:
+        fields = {
+            key.removeprefix(draft.identity): st.session_state[key] for key in draft.field_keys()
+        }
+        draft.backup = _backup((user, name, draft.identity))
+        draft.backup.update(deepcopy({"draft": replace(draft, backup={}), "fields": fields}))
+        if st.query_params.get(DRAFT_PARAM) != draft.identity:
+            st.query_params[DRAFT_PARAM] = draft.identity
 
 
 def yaml_draft_for(name: str, begun: str, version: int = 0) -> Draft:

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.session import Console
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import text_field
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -62,15 +62,15 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
     """Show the editor fields for a job's dependencies."""
     stored = draft.base.get("dependencies") or DEFAULT_DEPENDENCIES
     row = st.columns([2, 1, 1])
-    with row[0]:
-        names = st.text_input(
-            "Depends on jobs",
-            ", ".join(stored["depends_on"]),
-            **draft.field("dependencies"),
-            placeholder="extract, billing/close",
-            help="Each run waits for the runs of these jobs that correspond to its scheduled time.",
-        )
-        show_field_error(draft, "dependencies")
+    names = text_field(
+        row[0],
+        draft,
+        "Depends on jobs",
+        "dependencies",
+        ", ".join(stored["depends_on"]),
+        placeholder="extract, billing/close",
+        help="Each run waits for the runs of these jobs that correspond to its scheduled time.",
+    )
     conditions = list(CONDITIONS)
     condition = row[1].selectbox(
         "Starts once",

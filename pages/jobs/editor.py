@@ -11,13 +11,14 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import streamlit as st
+from streamlit.delta_generator import DeltaGenerator
 
-from app.console.drafts import Draft, draft_of, open_draft
+from app.console.drafts import Draft, draft_of, open_draft, surviving_reload
 from app.console.page import Page
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import plain
-from app.console.widgets.layout import header
+from app.console.widgets.layout import card, header
 from app.console.widgets.target import error_belongs_to
 from app.formats.yaml_fields import read_object
 from engine.core.english import counted
@@ -29,11 +30,6 @@ from pages.jobs.job_form import FIELDS, job_form
 from pages.jobs.job_preview import show_save_plan, show_schedule_preview
 from pages.jobs.job_saving import document_to_save, run_saved_job, save_job
 from pages.jobs.job_timing import TIMING
-from pages.jobs.natural_language import (
-    describes_existing_job,
-    forget_description,
-    job_description_input,
-)
 from pages.jobs.new_job import (
     copied_document,
     new_job_document,
@@ -41,13 +37,12 @@ from pages.jobs.new_job import (
     restored_document,
 )
 from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
+from pages.jobs.schedule_field import is_in_words
 
 PAGE = Page("Job editor", ":material/edit:", 11, "Jobs", hidden=True)
 VIEW_KEY: Final = "view"
 FORM, YAML = "Form", "YAML"
 TEXT_HEIGHT_PX: Final = 560
-BLANK: Final = "new job"
-"""The name of the draft of a job that starts from an empty form."""
 PASTED: Final = "pasted"
 """The name of the draft that another page has filled with a text, and its URL parameter."""
 _NO_FIELDS: Final = {"name": ""}
@@ -78,13 +73,11 @@ def render(console: Console) -> None:
         _deleted_notice(console, identity)
         return
     origin = _origin(console, stored)
-    draft = draft_of(origin.name, origin.document, stored["version"] if stored else 0)
-    if origin.name == BLANK and describes_existing_job():
-        with header("Change a job"):
-            pass
-        job_description_input(console, draft)
+    if stored:
+        _editor(console, origin, draft_of(origin.name, origin.document, stored["version"]))
     else:
-        _editor(console, origin, draft)
+        with surviving_reload(console.person, origin.name, origin.document) as draft:
+            _editor(console, origin, draft)
 
 
 def open_in_editor(console: Console, text: str) -> None:
@@ -116,7 +109,7 @@ def _origin(console: Console, stored: Mapping[str, Any] | None) -> Origin:
         return Origin(
             f"report {report}", "Schedule a report", "", new_job_document(report, console)
         )
-    return Origin(BLANK, "New job", "", new_job_document({}, console))
+    return Origin("new job", "New job", "", new_job_document({}, console))
 
 
 def _recorded_job(console: Console, identity: str, number: str = "") -> Mapping[str, Any]:
@@ -164,12 +157,14 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
     )
     notices = st.container()
     left, right = st.columns([2, 1])
-    with left:
-        _draft_view(console, origin, draft, is_form=view == FORM, may_write=may_write)
+    main, alerts, more = left.container(), left.container(), left.container(gap="xsmall")
+    with main:
+        _draft_view(console, origin, draft, more, is_form=view == FORM, may_write=may_write)
+    with alerts:
         channels = alert_channels_card(console, draft, origin.source)
     draft.record_initial_values()
     with toolbar:
-        _unsaved_notice(origin, draft)
+        _unsaved_notice(draft)
     with notices:
         _show_errors(draft, FIELDS if view == FORM else ())
     save_and_run = False
@@ -204,13 +199,17 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
 
 
 def _draft_view(
-    console: Console, origin: Origin, draft: Draft, *, is_form: bool, may_write: bool
+    console: Console,
+    origin: Origin,
+    draft: Draft,
+    more: DeltaGenerator,
+    *,
+    is_form: bool,
+    may_write: bool,
 ) -> None:
     """Show the form or the YAML, and apply the user's input to the draft."""
     if is_form or draft.base:  # input can arrive together with the click that leaves the form
-        if origin.name == BLANK:
-            job_description_input(console, draft)
-        job_form(console, draft, origin.stored)
+        job_form(console, draft, origin.stored, more)
         if not is_form:
             draft.restart_form()
             st.rerun()
@@ -221,7 +220,7 @@ def _draft_view(
     text_editor(draft, room=room, label="Job", height=TEXT_HEIGHT_PX, read_only=not may_write)
 
 
-def _unsaved_notice(origin: Origin, draft: Draft) -> None:
+def _unsaved_notice(draft: Draft) -> None:
     """Show whether the draft differs from the stored job, with a button that discards it."""
     newest = draft.stored[0]
     notes = ["Not saved yet"] if draft.is_changed else []
@@ -231,14 +230,8 @@ def _unsaved_notice(origin: Origin, draft: Draft) -> None:
         return
     st.markdown(f":orange-badge[:material/edit_note: {'. '.join(notes)}]", width="content")
     if st.button("Discard" if draft.is_changed else "Reload", type="tertiary", key="draft_discard"):
-        _discard(origin, draft)
+        draft.discard()
         st.rerun()
-
-
-def _discard(origin: Origin, draft: Draft) -> None:
-    draft.discard()
-    if origin.name == BLANK:
-        forget_description()
 
 
 def _show_errors(draft: Draft, shown_fields: tuple[str, ...]) -> None:
@@ -261,6 +254,10 @@ def _previews(
     """Show what the job lacks, its schedule and the effect of saving. Return whether it can run."""
     if missing := missing_prerequisite(console, values):
         show_prerequisite(missing)
+    if not values["schedule"] or is_in_words(values):
+        with card("Schedule", key="preview"):
+            st.caption("The next fire times appear here once the schedule is complete.")
+        return not missing
     timing = {name: values[name] for name in TIMING}
     show_schedule_preview(console, timing, stored["id"] if stored else "", can_run=not missing)
     show_save_plan(console, document, stored, can_run=not missing)
@@ -288,7 +285,7 @@ def _save(
     if stored:
         draft.is_saved(job["version"])
     else:
-        _discard(origin, draft)
+        draft.discard()
     if stored and stays and not runs:
         console.flash_with_warnings(f"Saved as version {job['version']}", warnings)
         st.rerun()

@@ -30,7 +30,7 @@ def form_values(
     A field that the document omits, or that cannot be shown, gets the value that omitting it means.
     """
     webhook = EMPTY_WEBHOOK | {"method": "GET"}
-    values = NEW_JOB | {"schedule": "", "enabled": False, "webhook": webhook}
+    values = NEW_JOB | {"enabled": False, "webhook": webhook}
     if stored:
         values |= {name: stored[name] for name in ("name", "namespace", "enabled")}
     fields = dict(document)

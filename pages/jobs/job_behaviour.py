@@ -2,24 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 import streamlit as st
 
 from app.console.drafts import Draft
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import has_error, show_field_error, text_field
 from engine.core import limits
 from engine.model.jobs.document import FAILURES_MAX
 from engine.model.jobs.job import (
-    COMMAND_ATTEMPTS,
-    COMMAND_TIMEOUT,
     Concurrency,
     MissedRunPolicy,
     Sensitivity,
 )
 from engine.model.jobs.success_condition import has_response
 from pages.jobs.dependencies import dependencies
-from pages.jobs.job_defaults import NEW_JOB, needs_attention
+from pages.jobs.job_defaults import needs_attention
 from pages.jobs.regions import region_config
 
 BEHAVIOUR = (
@@ -49,28 +48,27 @@ def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -
     return {"value": command_value if typed == value else typed, **draft.field(f"command_{name}")}
 
 
-def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
-    """Show the job editor's Behaviour section, and return its values by job field."""
+def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """Show the Behaviour section, and return its values. `defaults` are the target type's."""
     stored = draft.base
     policy = stored["retry_policy"]
-    usual = {name for name in ("timeout", "retry_policy") if stored[name] == NEW_JOB[name]}
-    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" in usual else None
-    command_attempts = COMMAND_ATTEMPTS if is_new_command and "retry_policy" in usual else None
-    overlap = [choice.value for choice in Concurrency]
-    missed = [choice.value for choice in MissedRunPolicy]
+    command_attempts = defaults.get("retry_policy", {}).get("max_attempts")
+
+    def choice(name: str, options: list[str]) -> dict[str, Any]:
+        field = _field_for_target(draft, name, stored[name], defaults.get(name))
+        return {"options": options, "index": options.index(field.pop("value")), **field}
+
+    has_condition = bool(stored.get("success_condition")) or has_error(draft, "success_condition")
     about = "Retries, timeout, concurrency and missed runs"
-    with st.expander(about, expanded=needs_attention(draft, BEHAVIOUR)):
+    with st.expander(about, expanded=has_condition or needs_attention(draft, BEHAVIOUR)):
         doubts = st.columns(2)
         concurrency = doubts[0].selectbox(
-            "Overlap", overlap, overlap.index(stored["concurrency"]), **draft.field("overlap")
+            "Overlap", **choice("concurrency", [rule.value for rule in Concurrency])
         )
-        guarantees = list(GUARANTEES)
         with doubts[1]:
             guarantee = st.selectbox(
                 "If a run's outcome is unknown",
-                guarantees,
-                guarantees.index(stored["guarantee"]),
-                **draft.field("guarantee"),
+                **choice("guarantee", [*GUARANTEES]),
                 format_func=GUARANTEES.__getitem__,
                 help=(
                     "What to do if a run may have reached its target: after a lost attempt, "
@@ -80,23 +78,21 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             show_field_error(draft, "guarantee")
         row = st.columns(4)
         missed_run_policy = row[0].selectbox(
-            "Missed runs",
-            missed,
-            missed.index(stored["missed_run_policy"]),
-            **draft.field("missed"),
+            "Missed runs", **choice("missed_run_policy", [rule.value for rule in MissedRunPolicy])
         )
-        with row[1]:
-            catch_up = st.text_input(
-                "Catch-up window",
-                stored["catch_up_window"] or "",
-                **draft.field("catch_up"),
-                placeholder="no limit, or 6h",
-                help="Runs that were missed longer ago than this are not caught up.",
-            )
-            show_field_error(draft, "catch_up_window")
+        catch_up = text_field(
+            row[1],
+            draft,
+            "Catch-up window",
+            "catch_up_window",
+            stored["catch_up_window"] or "",
+            placeholder="no limit, or 6h",
+            help="Runs that were missed longer ago than this are not caught up.",
+        )
         with row[2]:
             timeout = st.text_input(
-                "Timeout", **_field_for_target(draft, "timeout", stored["timeout"], command_timeout)
+                "Timeout",
+                **_field_for_target(draft, "timeout", stored["timeout"], defaults.get("timeout")),
             )
             show_field_error(draft, "timeout")
         ends = list(AFTER_LAST_RUN)
@@ -129,7 +125,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             "Multiplier", 1.0, 10.0, float(policy["multiplier"]), **draft.field("multiplier")
         )
         show_field_error(draft, "retry_policy")
-        shared = _semaphore_fields(draft)
+        shared = _success_condition_field(draft, protocol) | _semaphore_fields(draft)
         monitoring = _monitoring_fields(draft)
         awaited = dependencies(draft)
         regions = region_config(draft)
@@ -153,7 +149,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     }
 
 
-def success_condition_field(draft: Draft, protocol: str) -> dict[str, Any]:
+def _success_condition_field(draft: Draft, protocol: str) -> dict[str, Any]:
     """Draw the field for the success condition, if the protocol has a response."""
     stored, condition = draft.base.get("success_condition", ""), ""
     if has_response(protocol):
@@ -199,18 +195,18 @@ def _monitoring_fields(draft: Draft) -> dict[str, Any]:
 def _semaphore_fields(draft: Draft) -> dict[str, Any]:
     """Draw the fields for semaphores and for what a run does when no permit is free."""
     stored, row = draft.base, st.columns(2)
-    with row[0]:
-        names = st.text_input(
-            "Semaphores",
-            ", ".join(stored.get("semaphores", ())),
-            **draft.field("semaphores"),
-            placeholder="db-load",
-            help=(
-                "Each run holds one permit of each of these semaphores. They are listed on "
-                "the Quotas page."
-            ),
-        )
-        show_field_error(draft, "semaphores")
+    names = text_field(
+        row[0],
+        draft,
+        "Semaphores",
+        "semaphores",
+        ", ".join(stored.get("semaphores", ())),
+        placeholder="db-load",
+        help=(
+            "Each run holds one permit of each of these semaphores. They are listed on "
+            "the Quotas page."
+        ),
+    )
     choices = list(WHEN_FULL)
     on_full = row[1].selectbox(
         "If a limit is reached, a run",

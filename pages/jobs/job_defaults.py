@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from app.console.drafts import Draft
-from app.console.widgets.target import EMPTY_WEBHOOK, error_belongs_to
+from app.console.widgets.target import EMPTY_WEBHOOK, has_error
+from engine.model.jobs.job import COMMAND, COMMAND_ATTEMPTS, COMMAND_PROTOCOLS, COMMAND_TIMEOUT
 
 NEW_JOB: dict[str, Any] = {
     "name": "",
     "namespace": "default",
     "description": "",
-    "schedule": "*/5 * * * *",
+    "schedule": "",
     "timezone": "UTC",
     "dialect": "debian",
     "dst": "debian",
@@ -44,12 +45,29 @@ NEW_JOB: dict[str, Any] = {
     "window_start": "drawn",
     "enabled": True,
 }
+CRON_DEFAULTS: Mapping[str, Any] = {
+    "timeout": COMMAND_TIMEOUT,
+    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
+    "guarantee": "at_most_once",
+    "missed_run_policy": "ignore",
+    "concurrency": "allow",
+}
+"""The fields with which a new command job behaves as it would under cron."""
+
+
+def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a target type's own defaults, for the fields of a new job that were not changed."""
+    names = CRON_DEFAULTS if protocol == COMMAND else ("timeout", "retry_policy")
+    return {
+        name: CRON_DEFAULTS[name]
+        for name in names
+        if protocol in COMMAND_PROTOCOLS and values[name] == NEW_JOB[name]
+    }
 
 
 def needs_attention(draft: Draft, names: Iterable[str]) -> bool:
     """Return whether any given job field differs from its default or has an error."""
     return any(
-        draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name]
-        or any(error_belongs_to(field, name) for field, _ in draft.errors)
+        draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name] or has_error(draft, name)
         for name in names
     )

@@ -7,25 +7,30 @@ from copy import deepcopy
 from typing import Any, Final, NamedTuple
 
 import streamlit as st
+from streamlit.delta_generator import DeltaGenerator
 
+from app.api.merge import merged
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.target import target
+from app.console.widgets.layout import card
+from app.console.widgets.target import target, text_field
 from app.formats.document import write_yaml
 from app.formats.yaml_editing import with_changes
 from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference, is_sensitive
 from engine.model.credentials.references import SECRETS
-from engine.model.jobs.job import COMMAND_PROTOCOLS, HEARTBEAT
+from engine.model.jobs.job import HEARTBEAT
 from engine.model.targets import PROTOCOLS
 from pages.jobs.definition import editable_fields, protocol_of
 from pages.jobs.form_values import form_values
 from pages.jobs.job_basics import basic_fields
-from pages.jobs.job_behaviour import behaviour_fields, success_condition_field
+from pages.jobs.job_behaviour import behaviour_fields
+from pages.jobs.job_defaults import target_defaults
 from pages.jobs.job_inputs import INPUT_FIELDS, input_fields
-from pages.jobs.job_timing import TIMING
+from pages.jobs.job_timing import TIMING, timing_fields
+from pages.jobs.schedule_field import schedule_field
 
 FIELDS: Final = (
     *("name", "namespace", "description", "tags", *TIMING, *INPUT_FIELDS),
@@ -50,8 +55,13 @@ class _Start(NamedTuple):
     values: dict[str, Any]
 
 
-def job_form(console: Console, draft: Draft, stored: Mapping[str, Any] | None) -> None:
-    """Show the form for a draft whose text is valid YAML, and apply the user's changes to it."""
+def job_form(
+    console: Console, draft: Draft, stored: Mapping[str, Any] | None, more: DeltaGenerator
+) -> None:
+    """Show the form for a draft whose text is valid YAML, and apply the user's changes to it.
+
+    The sections that few jobs need go into the container `more`.
+    """
     document = draft.document()
     key = draft.field("not_shown")["key"]
     if not draft.base:
@@ -61,14 +71,22 @@ def job_form(console: Console, draft: Draft, stored: Mapping[str, Any] | None) -
             f"The form cannot show {plain(', '.join(not_shown))}. See the YAML for what is saved.",
             icon=":material/warning:",
         )
-    values = _fields(console, draft, is_new=stored is None)
-    start = _Start(draft.text, document, values)
+    values, accepted = _fields(console, draft, more, is_new=stored is None)
+    # If the text has a schedule in words, its translation counts as an edit.
+    start = _Start(draft.text, document, values | {name: draft.base[name] for name in TIMING})
     start = st.session_state.setdefault(draft.field("start")["key"], start)
-    edited = deepcopy(_with_edits(start.document, start.values, values))
+    edited = _with_edits(start.document, start.values, values)
     if any(values.get(name) != start.values.get(name) for name in _TARGETS):
         edited.pop("dispatch" if "webhook" in values else "webhook", None)
+    if accepted.keys() & _TARGETS and protocol_of(accepted) != protocol_of(values):
+        edited = {name: value for name, value in edited.items() if name not in _TARGETS}
+        edited |= {} if stored else target_defaults(protocol_of(accepted), values)
+    edited = deepcopy(merged(edited, accepted))
     draft.secrets = _take_secrets(edited, read_object(start.text))
     draft.text = text_with(start.text, edited)
+    if accepted:
+        draft.restart_form()
+        st.rerun()
 
 
 def job_fields(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -87,15 +105,29 @@ def text_with(text: str, document: Mapping[str, Any]) -> str:
         return write_yaml(document)
 
 
-def _fields(console: Console, draft: Draft, *, is_new: bool) -> dict[str, Any]:
-    values = basic_fields(console, draft)
-    values |= target(console, draft, values["namespace"])
+def _fields(
+    console: Console, draft: Draft, more: DeltaGenerator, *, is_new: bool
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Show the fields. Return their values, and a proposal that the user has just accepted."""
+    with more:
+        values = basic_fields(draft)
+    with card("What", plain(f"in the namespace {values['namespace']}"), key="target"):
+        values["name"] = text_field(st, draft, "Name", "name", placeholder="nightly-backup")
+        values |= target(console, draft, values["namespace"])
+    with card("When", key="when"):
+        above_options = st.container(gap="xsmall")
+        values |= timing_fields(console, draft)
+        with above_options:
+            timing, accepted = schedule_field(console, draft, values)
     protocol = protocol_of(values)
-    values |= success_condition_field(draft, protocol)
-    if protocol not in (HEARTBEAT, "report"):
-        values |= input_fields(draft)
-    is_new_command = is_new and protocol in COMMAND_PROTOCOLS and "dispatch" not in draft.base
-    return values | behaviour_fields(draft, is_new_command=is_new_command)
+    defaults = (
+        target_defaults(protocol, draft.base) if is_new and "dispatch" not in draft.base else {}
+    )
+    with more:
+        values |= behaviour_fields(draft, protocol, defaults)
+        if protocol not in (HEARTBEAT, "report"):
+            values |= input_fields(draft)
+    return values | timing, accepted
 
 
 def _with_edits(written: Any, before: Any, after: Any) -> Any:

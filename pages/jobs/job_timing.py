@@ -9,13 +9,14 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.moments import HELP, read_moment
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import has_error, show_field_error, text_field
 from pages.jobs.job_defaults import needs_attention
 
 TIMING = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at"),
     *("calendar", "on_closed", "window", "window_start"),
 )
+ZONES = ("UTC", "Europe/Berlin", "Europe/London", "America/New_York", "Asia/Tokyo")
 DIALECTS = ("debian", "quartz", "robfig", "kubernetes", "aws")
 CLOCK_CHANGES = {
     "debian": "as Debian's cron",
@@ -31,11 +32,14 @@ CLOSED = {
 }
 
 
-def timing_fields(console: Console, draft: Draft, timezone: str) -> dict[str, Any]:
+def timing_fields(console: Console, draft: Draft) -> dict[str, Any]:
     """Show the job editor's advanced schedule section, and return its values by job field."""
-    title = "Schedule options: dialect, clock changes, window, bounds, calendar"
-    with st.expander(title, expanded=needs_attention(draft, TIMING[2:])):
-        return _schedule_fields(draft, timezone) | _calendar_fields(console, draft)
+    is_open = needs_attention(draft, TIMING[2:]) or has_error(draft, "timezone")
+    with st.expander("Schedule options: time zone, window, dates, calendar", expanded=is_open):
+        zones = list(dict.fromkeys([draft.base["timezone"], *ZONES]))
+        zone = st.selectbox("Time zone", zones, **draft.field("zone"), accept_new_options=True)
+        show_field_error(draft, "timezone")
+        return {"timezone": zone} | _schedule_fields(draft, zone) | _calendar_fields(console, draft)
 
 
 def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
@@ -61,17 +65,17 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
             "shows the effect."
         ),
     )
-    with row[2]:
-        window = st.text_input(
-            "Window",
-            stored["window"],
-            **draft.field("window"),
-            help=(
-                "The job may start up to this long after its scheduled time. With 0s, it starts "
-                "at its scheduled time."
-            ),
-        )
-        show_field_error(draft, "window")
+    window = text_field(
+        row[2],
+        draft,
+        "Window",
+        "window",
+        stored["window"],
+        help=(
+            "The job may start up to this long after its scheduled time. With 0s, it starts "
+            "at its scheduled time."
+        ),
+    )
     starts = list(WINDOW_STARTS)
     window_start = row[3].selectbox(
         "Start in the window",

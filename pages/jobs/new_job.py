@@ -10,12 +10,10 @@ from typing import Any, Final
 import streamlit as st
 
 from app.console.session import Console
-from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_PROTOCOLS, COMMAND_TIMEOUT
 from engine.model.jobs.tags import split_tag
 from engine.model.jobs.target_document import SLO_MAX, SLO_MIN
 from pages.jobs.definition import portable_document, protocol_of
 from pages.jobs.job_defaults import NEW_JOB
-from pages.jobs.natural_language import described_job
 
 _NAME_MAX: Final = 128
 _REPORT_SCHEDULES: Final = {
@@ -53,14 +51,9 @@ def new_job_document(report: Mapping[str, Any], console: Console) -> dict[str, A
         "namespace": console.default_namespace_for("job:create"),
         "timezone": console.zone,
     }
-    fields = _report_fields(report) if report else described_job()
-    if "dispatch" in fields:
+    if report:
         del new["webhook"]
-    if protocol_of(fields) in COMMAND_PROTOCOLS:
-        new["timeout"], new["retry_policy"]["max_attempts"] = COMMAND_TIMEOUT, COMMAND_ATTEMPTS
-    for name, value in fields.items():
-        default = new.get(name)
-        new[name] = default | value if isinstance(default, dict) else value
+        new |= _report_fields(report)
     return {"name": new["name"], **portable_document(new)}
 
 

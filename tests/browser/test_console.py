@@ -141,10 +141,16 @@ def test_validation_error_is_shown_beside_its_field(console: str, page: Page) ->
     expect(page.get_by_label("Name", exact=True)).to_have_value("no good name")
 
 
-def test_draft_is_restored_after_visiting_another_page(console: str, page: Page) -> None:
+def test_draft_is_restored_after_a_reload_and_a_visit_to_another_page(
+    console: str, page: Page
+) -> None:
     page.goto(f"{console}/editor")
     idle(page)
     fill(page, "Name", "half-written")
+    page.wait_for_url("**/editor?draft=*")
+    page.reload()
+    expect(page.get_by_label("Name", exact=True)).to_have_value("half-written")
+    idle(page)
     page.get_by_role("link", name="SQL").click()
     expect(page.get_by_label("Query", exact=True)).to_be_visible()
     idle(page)

@@ -137,10 +137,12 @@ def test_job_is_created_from_a_natural_language_description(
     page.goto(f"{console}/editor")
     idle(page)
     request = "every second Tuesday at half past six in the morning, Berlin time, call"
-    fill(page, "What should happen, and when?", f"{request} {node.url}/echo")
+    fill(page, "Schedule", f"{request} {node.url}/echo")
     expect(page.get_by_text("is that the 2nd Tuesday of each month?")).to_be_visible()
 
     page.get_by_role("button", name="the 2nd Tuesday of the month").click()
+    idle(page)
+    page.get_by_role("button", name="Use these values").click()
     idle(page)
     schedule = page.get_by_label("Schedule", exact=True).first  # the old field may remain
     expect(schedule).to_have_value("30 6 * * TUE#2")

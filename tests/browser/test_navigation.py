@@ -95,7 +95,7 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     assert page.url.endswith("?ns=billing")
     idle(page)
     page.get_by_role("button", name="New job").click()
-    expect(page.get_by_label("Namespace", exact=True)).to_have_value("billing")
+    expect(page.get_by_text("in the namespace billing")).to_be_visible()
     idle(page)
     page.go_back()
     expect(page.locator(".st-key-figures")).to_be_visible()

@@ -25,7 +25,6 @@ from tests.kit.mailbox import mailbox
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
-SENTENCE = "What should happen, and when?"
 SAVE_JOB = re.compile("Save(?! and run)")
 CRONTAB = """\
 MAILTO=ops@example.org
@@ -119,7 +118,9 @@ def run(node, name):
 def test_create_an_http_job_from_a_sentence(user: User, node: Node) -> None:
     with user.task(clicks=2) as page:
         user.click("button", "Create your first job")
-        user.type(SENTENCE, f"call {node.url}/echo on 29 February at 2am, retry twice")
+        user.type("Name", "echo")
+        user.type("URL", f"{node.url}/echo")
+        user.type("Schedule", "on 29 February at 2am")
         user.click("button", SAVE_JOB)
         page.wait_for_url("**/job?id=*")
     created = get(node, "jobs/default/echo")
@@ -127,9 +128,10 @@ def test_create_an_http_job_from_a_sentence(user: User, node: Node) -> None:
 
 
 def test_run_a_shell_command(user: User) -> None:
-    with user.task(clicks=2) as page:
+    with user.task(clicks=3) as page:
         user.click("button", "New job")
-        user.type(SENTENCE, "run /bin/uname every night at 2am")
+        user.type("Schedule", "run /bin/uname every night at 2am")
+        user.click("button", "Use these values")
         user.click("button", "Save and run now")
         expect(page.get_by_role("main")).to_contain_text("Linux")
 

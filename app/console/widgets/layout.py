@@ -62,7 +62,9 @@ def first_job(console: Console) -> None:
     with (
         create,
         _getting_started_card(
-            "Create a job", "All you need is a name, a schedule and a URL.", key="create"
+            "Create a job",
+            "All you need is a name, a schedule, and a command or URL.",
+            key="create",
         ),
     ):
         if st.button("Create your first job", type="primary", icon=":material/add:"):

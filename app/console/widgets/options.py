@@ -17,7 +17,7 @@ from engine.model.resource import CONNECTION
 
 Json = Mapping[str, Any]
 MAIN_OPTIONS: Final = {
-    "command": ("run", "directory"),
+    "command": ("run",),
     "container": ("connection", "image", "command"),
 }
 """The options to show first, for protocols whose other options are collapsed."""
@@ -95,11 +95,35 @@ def options_form(
     hidden, main = {*without, *unused}, MAIN_OPTIONS.get(protocol["name"], fields)
     others = fields.keys() - {*main, *hidden}
     schema_form(typed, protocol["schema"], names, without=hidden | others)
+    if protocol["name"] == "command" and "labels" in others:
+        _host_field(console, typed)
     if others:
         is_notable = any(_is_notable(typed, name, fields[name]) for name in others)
         with st.expander("More options", expanded=is_notable):
             schema_form(typed, protocol["schema"], names, without=fields.keys() - others)
     return {name: value for name, value in values.items() if name not in unused}
+
+
+def _host_field(console: Console, typed: OptionsDraft) -> None:
+    """Offer the workers' hosts, if there are any, as a short way to set the label `host`."""
+    workers = console.client.list_workers()["workers"] if console.may("job:read") else []
+    hosts = sorted({worker["labels"].get("host", "") for worker in workers} - {""})
+    labels, key = typed.read()[0].get("labels") or {}, f"{typed.identity}_host"
+    if not hosts or not isinstance(labels, dict):
+        return
+    others = {name: value for name, value in labels.items() if name != "host"}
+
+    def store() -> None:
+        host = st.session_state[key]
+        typed.put("labels", others | {"host": host} if host else others or None)
+
+    if st.session_state.get(key) != (current := str(labels.get("host", ""))):
+        st.session_state[key] = current
+    anywhere = "Any worker with the job's labels" if others else "The cluster's leader"
+    options = [*dict.fromkeys(["", *hosts, current])]
+    st.selectbox(
+        "Where", options, format_func=lambda host: host or anywhere, key=key, on_change=store
+    )
 
 
 def unused_options(protocol: str, values: Json) -> Sequence[str]:

@@ -10,7 +10,6 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
 from app.console.widgets.options import OptionsDraft, options_form
 from app.console.widgets.schema_form import pairs_of, pairs_text
 from app.console.widgets.webhook_options import parse_status_codes, webhook_options
@@ -38,35 +37,32 @@ MORE: Final = "More"
 
 
 def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
-    """Show the Target card, and return the `webhook` or `dispatch` part of the job."""
+    """Show the target's fields, and return the `webhook` or `dispatch` part of the job."""
     stored = draft.base.get("dispatch") or {}
     protocols = {
         protocol["name"]: protocol for protocol in console.client.list_protocols()["protocols"]
     }
-    with card("Target", "what each run does", key="target"):
-        act = _target_type(draft, protocols, stored.get("type", "http"))
-        if act == "http":
-            webhook = draft.base.get("webhook") or EMPTY_WEBHOOK
-            return {"webhook": _webhook(console, draft, webhook, namespace)}
-        options = stored.get(act) or {}
-        if act == "report":
-            return {"dispatch": {"type": act, act: _report(console, draft, options, namespace)}}
-        if act not in protocols:
-            st.caption(
-                "Only newer nodes in the cluster support this target type. This node leaves "
-                "it unchanged."
-            )
-            return {"dispatch": stored}
-        path = f"dispatch.{act}"
-        errors = [
-            (name.removeprefix(path).removeprefix("."), text)
-            for name, text in draft.errors
-            if error_belongs_to(name, path)
-        ]
-        typed = OptionsDraft(draft.field(f"options_{act}")["key"], options, errors)
-        return {
-            "dispatch": {"type": act, act: options_form(console, protocols[act], typed, namespace)}
-        }
+    act = _target_type(draft, protocols, stored.get("type", "http"))
+    if act == "http":
+        webhook = draft.base.get("webhook") or EMPTY_WEBHOOK
+        return {"webhook": _webhook(console, draft, webhook, namespace)}
+    options = stored.get(act) or {}
+    if act == "report":
+        return {"dispatch": {"type": act, act: _report(console, draft, options, namespace)}}
+    if act not in protocols:
+        st.caption(
+            "Only newer nodes in the cluster support this target type. This node leaves "
+            "it unchanged."
+        )
+        return {"dispatch": stored}
+    path = f"dispatch.{act}"
+    errors = [
+        (name.removeprefix(path).removeprefix("."), text)
+        for name, text in draft.errors
+        if error_belongs_to(name, path)
+    ]
+    typed = OptionsDraft(draft.field(f"options_{act}")["key"], options, errors)
+    return {"dispatch": {"type": act, act: options_form(console, protocols[act], typed, namespace)}}
 
 
 def _target_type(draft: Draft, protocols: Mapping[str, Mapping[str, Any]], stored: str) -> str:
@@ -110,15 +106,15 @@ def _report(
             **draft.field("report_kind"),
         )
         show_field_error(draft, "dispatch.report.kind")
-    with row[1]:
-        span = st.text_input(
-            "Period",
-            ordered.get("span", "7d"),
-            **draft.field("report_span"),
-            help="A duration before the scheduled time, such as 7d, or else previous-week, "
-            "previous-month, previous-quarter or previous-year.",
-        )
-        show_field_error(draft, "dispatch.report.span")
+    span = text_field(
+        row[1],
+        draft,
+        "Period",
+        "dispatch.report.span",
+        ordered.get("span", "7d"),
+        help="A duration before the scheduled time, such as 7d, or else previous-week, "
+        "previous-month, previous-quarter or previous-year.",
+    )
     with row[2]:
         slo = st.number_input(
             "Objective (SLO), %",
@@ -131,27 +127,29 @@ def _report(
         )
         show_field_error(draft, "dispatch.report.slo")
     filters = st.columns(3)
-    with filters[0]:
-        namespace = st.text_input(
-            "Only namespace", ordered.get("namespace", ""), **draft.field("report_namespace")
-        )
-        show_field_error(draft, "dispatch.report.namespace")
-    with filters[1]:
-        job = st.text_input(
-            "Only job",
-            ordered.get("job", ""),
-            **draft.field("report_job"),
-            placeholder="namespace/name",
-        )
-        show_field_error(draft, "dispatch.report.job")
-    with filters[2]:
-        tags = st.text_input(
-            "Only tags",
-            tags_text(ordered.get("tags", {})),
-            **draft.field("report_tags"),
-            placeholder="team:data",
-        )
-        show_field_error(draft, "dispatch.report.tags")
+    namespace = text_field(
+        filters[0],
+        draft,
+        "Only namespace",
+        "dispatch.report.namespace",
+        ordered.get("namespace", ""),
+    )
+    job = text_field(
+        filters[1],
+        draft,
+        "Only job",
+        "dispatch.report.job",
+        ordered.get("job", ""),
+        placeholder="namespace/name",
+    )
+    tags = text_field(
+        filters[2],
+        draft,
+        "Only tags",
+        "dispatch.report.tags",
+        tags_text(ordered.get("tags", {})),
+        placeholder="team:data",
+    )
     delivery = _report_delivery(
         console,
         draft,
@@ -214,7 +212,6 @@ def _report_delivery(
 def _webhook(
     console: Console, draft: Draft, webhook: Mapping[str, Any], namespace: str
 ) -> dict[str, Any]:
-    auth = webhook["auth"] or {}
     row = st.columns([1, 4])
     method = row[0].selectbox(
         "Method", METHODS, METHODS.index(webhook["method"]), **draft.field("method")
@@ -226,6 +223,23 @@ def _webhook(
         show_field_error(draft, "webhook.url")
         if not url:
             _offer_echo(console, draft)
+    is_open = any(
+        value and name not in ("url", "method") and value != ["200-299"]
+        for name, value in webhook.items()
+    ) or any(name.startswith("webhook.") and name != "webhook.url" for name, _ in draft.errors)
+    with st.expander("Authentication, headers, body and more", expanded=is_open):
+        return {"url": url, "method": method} | _request_options(console, draft, webhook, namespace)
+
+
+def _request_options(
+    console: Console, draft: Draft, webhook: Mapping[str, Any], namespace: str
+) -> dict[str, Any]:
+    auth, kinds = webhook["auth"] or {}, ["none", "basic", "bearer", "api_key"]
+    kind = st.selectbox(
+        "Authentication", kinds, kinds.index(auth.get("type", "none")), **draft.field("auth")
+    )
+    credentials = _credentials(kind, auth, draft)
+    show_field_error(draft, "webhook.auth")
     headers = st.text_area(
         "Headers",
         pairs_text(webhook["headers"]),
@@ -237,26 +251,26 @@ def _webhook(
     body = st.text_area("Body", webhook["body"], **draft.field("body"), height=100)
     show_field_error(draft, "webhook.body")
     judging = st.columns(2)
-    with judging[0]:
-        codes = st.text_input(
-            "Success codes",
-            ", ".join(map(str, webhook.get("success_codes") or ["200-299"])),
-            **draft.field("codes"),
-        )
-        show_field_error(draft, "webhook.success_codes")
-    with judging[1]:
-        status_url = st.text_input(
-            "Status URL",
-            webhook.get("status_url", ""),
-            **draft.field("status_url"),
-            placeholder="/runs/{execution_id}",
-            help=(
-                "A URL that returns 2xx if the target has received the run, and 404 if not. "
-                "With the effect_once guarantee, it is checked before a request is sent "
-                "again."
-            ),
-        )
-        show_field_error(draft, "webhook.status_url")
+    codes = text_field(
+        judging[0],
+        draft,
+        "Success codes",
+        "webhook.success_codes",
+        ", ".join(map(str, webhook.get("success_codes") or ["200-299"])),
+    )
+    status_url = text_field(
+        judging[1],
+        draft,
+        "Status URL",
+        "webhook.status_url",
+        webhook.get("status_url", ""),
+        placeholder="/runs/{execution_id}",
+        help=(
+            "A URL that returns 2xx if the target has received the run, and 404 if not. "
+            "With the effect_once guarantee, it is checked before a request is sent "
+            "again."
+        ),
+    )
     event = st.text_area(
         "CloudEvent",
         pairs_text(webhook.get("cloudevent") or {}),
@@ -270,15 +284,7 @@ def _webhook(
     for name in options:
         show_field_error(draft, f"webhook.{name}")
     accepted = _async_response_fields(draft, webhook.get("accepted"))
-    kinds = ["none", "basic", "bearer", "api_key"]
-    kind = st.selectbox(
-        "Authentication", kinds, kinds.index(auth.get("type", "none")), **draft.field("auth")
-    )
-    credentials = _credentials(kind, auth, draft)
-    show_field_error(draft, "webhook.auth")
     return {
-        "url": url,
-        "method": method,
         "headers": pairs_of(headers),
         "body": body,
         "success_codes": parse_status_codes(codes),
@@ -307,9 +313,7 @@ def _async_response_fields(draft: Draft, stored: Mapping[str, Any] | None) -> di
     current, limits = stored or {"timeout": "1h", "silence": "0s"}, {}
     labels = {"timeout": "Total timeout", "silence": "Inactivity timeout (0s: none)"}
     for column, (name, label) in zip(st.columns(2), labels.items(), strict=True):
-        with column:
-            limits[name] = st.text_input(label, current[name], **draft.field(f"accepted_{name}"))
-            show_field_error(draft, f"webhook.accepted.{name}")
+        limits[name] = text_field(column, draft, label, f"webhook.accepted.{name}", current[name])
     return limits
 
 
@@ -347,6 +351,22 @@ def _credentials(kind: str, auth: Mapping[str, Any], draft: Draft) -> dict[str, 
             type="password" if hidden else "default",
         )
     return credentials
+
+
+def text_field(
+    parent: Any, draft: Draft, label: str, path: str, value: str | None = None, **options: Any
+) -> str:
+    """Show a text input for the job field at `path` in a container, with its errors below it."""
+    with parent.container(gap="xsmall"):
+        initial = draft.base[path] if value is None else value
+        text: str = st.text_input(label, initial, **draft.field(path), **options)
+        show_field_error(draft, path)
+    return text
+
+
+def has_error(draft: Draft, field: str) -> bool:
+    """Return whether the server rejected a field or a part of it."""
+    return any(error_belongs_to(name, field) for name, _ in draft.errors)
 
 
 def show_field_error(draft: Draft, field: str) -> None:

@@ -17,7 +17,6 @@ from tests.kit.language_model import KEY, language_model
 from tests.kit.page_node import press
 from tests.kit.served import ServedNode
 
-SENTENCE_LABEL = "What should happen, and when?"
 URL = "https://example.com/run"
 AT_NIGHT = "0 2 * * *"
 
@@ -45,7 +44,7 @@ def text_input(at: AppTest, label: str) -> Any:
 
 
 def describe_job(pages: Pages, sentence: str) -> AppTest:
-    return text_input(pages.open("jobs.editor"), SENTENCE_LABEL).set_value(sentence).run()
+    return text_input(pages.open("jobs.editor"), "Schedule").set_value(sentence).run()
 
 
 def markdown(at: AppTest) -> str:
@@ -56,6 +55,7 @@ def test_sentence_fills_the_form_and_the_user_saves_it(
     module_pages: Pages, module_node: ServedNode
 ) -> None:
     at = describe_job(module_pages, f"post to {URL} every weekday at 9am, retry 3 times")
+    press(at, "Use these values")
     assert text_input(at, "Schedule").value == "0 9 * * 1-5"
     assert module_node.door.store.view.job("default/run") is None
     press(at, "Save")
@@ -67,24 +67,13 @@ def test_sentence_fills_the_form_and_the_user_saves_it(
 def test_ambiguity_is_resolved_with_a_button(module_pages: Pages) -> None:
     sentence = "call https://example.com/patch at 9am every second Tuesday"
     at = describe_job(module_pages, sentence)
-    assert text_input(at, "Schedule").value == "", "the default is not what the user wrote"
     choice = next(button.label for button in at.button if "2nd" in button.label)
     press(at, choice)
-    assert text_input(at, SENTENCE_LABEL).value == f"{sentence}, {choice}"
-    assert text_input(at, "Schedule").value == "0 9 * * TUE#2"
+    assert text_input(at, "Schedule").value == f"{sentence}, {choice}"
+    assert "0 9 * * TUE#2" in markdown(at)
 
 
-def test_sentence_about_an_existing_job_shows_a_plan_first(module_pages: Pages) -> None:
-    job_id = create_job(module_pages, "nightly-backup")
-    at = describe_job(module_pages, "move nightly-backup to 7am")
-    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 6 * * *"
-    press(at, "Update job")
-    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 7 * * *"
-    assert module_pages.went == [("job", {"id": job_id})]
-
-
-def test_a_plan_that_a_policy_forbids_has_no_button(module_pages: Pages) -> None:
-    create_job(module_pages, "noisy")
+def test_a_models_reading_is_confirmed_and_checked_against_policies(module_pages: Pages) -> None:
     rule = {
         "name": "not-at-night",
         "condition": {"field": "schedule", "operator": "not_equals", "value": AT_NIGHT},
@@ -93,10 +82,11 @@ def test_a_plan_that_a_policy_forbids_has_no_button(module_pages: Pages) -> None
     module_pages.client.policies.create(
         {"id": "quiet", "name": "quiet", "type": "job", "action": "deny", "rules": [rule]}
     )
-    at = describe_job(module_pages, "move noisy to zwei Uhr")
-    assert all(button.label != "Update job" for button in at.button)
-    assert r"No \[jobs\]" in markdown(at)
-    assert "language model small" in markdown(at)
+    at = describe_job(module_pages, "um zwei Uhr")
+    assert "language model small" in at.warning[0].value
+    text_input(at, "Name").set_value("noisy")
+    text_input(at, "URL").set_value(URL).run()
+    assert r"No \[jobs\]" in markdown(press(at, "Use these values"))
 
 
 @pytest.mark.slow

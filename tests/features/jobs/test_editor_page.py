@@ -37,6 +37,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
 def new_job_form(node: PageNode, name: str, url: str = URL) -> AppTest:
     app = node.pages.open("jobs.editor")
     field(app, "Name").set_value(name)
+    field(app, "Schedule").set_value("@daily")
     return field(app, "URL").set_value(url).run()
 
 
@@ -52,9 +53,9 @@ def test_schedule_is_previewed_or_explained_before_it_is_saved(node: PageNode) -
     app = node.pages.open("jobs.editor")
     field(app, "Schedule").set_value("*/5 * * * *").run()
     assert "every 5 minutes" in texts(app).lower()
-    field(app, "Schedule").set_value("never").run()
+    field(app, "Schedule").set_value("61 * * * *").run()
     with pytest.raises(ApiError) as refused:
-        node.client.preview_schedule(schedule="never")
+        node.client.preview_schedule(schedule="61 * * * *")
     (detail,) = refused.value.details
     assert detail["reason"] in unescaped_texts(app)
     assert detail["hint"] in unescaped_texts(app)
@@ -101,6 +102,7 @@ def test_draft_survives_an_unreachable_node_and_is_cleared_after_saving(node: Pa
 
     first = node.client.jobs.delete("default/invoices")
     field(app, "Name").set_value("invoices")
+    field(app, "Schedule").set_value("@daily")
     press(field(app, "URL").set_value(URL).run(), "Save")
     assert node.client.jobs.read("default/invoices")["id"] != first["id"]
 
@@ -110,6 +112,7 @@ def test_report_job_is_saved_with_its_report_options(node: PageNode) -> None:
     (target,) = (group for group in app.button_group if group.label == "Target type")
     target.set_value("More").run()  # a report is the first of the other types
     field(app, "Name").set_value("weekly")
+    field(app, "Schedule").set_value("@weekly")
     press(field(app, "Period").set_value("12h").run(), "Save")
     job = node.client.jobs.read("default/weekly")
     report = job["dispatch"]["report"]
@@ -160,18 +163,20 @@ def test_form_follows_other_edits_but_a_draft_does_not_overwrite_them(node: Page
 @pytest.mark.parametrize(
     ("name", "fields", "expanded"),
     [
-        ("defaults", {}, [False, False, False]),
-        ("dialect", {"dialect": "robfig"}, [True, False, False]),
-        ("inputs", {"inputs": {"shop": "north"}}, [False, True, False]),
-        ("overlapping", {"concurrency": "allow"}, [False, False, True]),
+        ("defaults", {}, []),
+        ("dialect", {"dialect": "robfig"}, ["Schedule"]),
+        ("inputs", {"inputs": {"shop": "north"}}, ["Inputs"]),
+        ("overlapping", {"concurrency": "allow"}, ["Retries,"]),
+        ("bearer", {"webhook": WEBHOOK}, ["Authentication,"]),
     ],
 )
 def test_editor_expands_sections_with_non_default_values(
-    node: PageNode, name: str, fields: dict[str, str], expanded: list[bool]
+    node: PageNode, name: str, fields: dict[str, str], expanded: list[str]
 ) -> None:
     job = node.create_job(name, retry_policy={"max_attempts": 3}, **fields)
     app = node.pages.open("jobs.editor", id=job["id"])
-    assert [expander.proto.expanded for expander in app.expander] == expanded
+    opened = {section.label.split()[0] for section in app.expander if section.proto.expanded}
+    assert opened == {"Description,", *expanded}
 
 
 def test_failure_notifications_are_saved_as_a_separate_alert_rule(node: PageNode) -> None:
@@ -225,10 +230,11 @@ def test_save_and_run_opens_the_run_or_reports_why_there_is_none(node: PageNode)
 
 def test_sentence_fills_the_form_and_names_the_words_that_were_not_used(node: PageNode) -> None:
     sentence = f"call {URL}/x every night at 2am, retry twice, and tell Ann"
-    app = field(node.pages.open("jobs.editor"), "What should happen, and when?")
+    app = field(node.pages.open("jobs.editor"), "Schedule")
     app = app.set_value(sentence).run()
     assert "“tell Ann”" in app.warning[0].value
-    press(app, "Save")
+    assert "Not saved:" in texts(press(app, "Save"))
+    press(press(app, "Use these values"), "Save")
     job = node.client.jobs.read("default/run-x")
     assert (job["schedule"], job["retry_policy"]["max_attempts"]) == ("0 2 * * *", 3)
 

@@ -38,6 +38,7 @@ def choose(at: AppTest, label: str) -> AppTest:
 
 def save(pages: Pages, at: AppTest, name: str) -> Any:
     """Save the editor's job under a name, and return the job as the node stores it."""
+    field(at, "text_input", "Schedule").set_value("@daily")
     field(at, "text_input", "Name").set_value(name).run(timeout=30)
     assert not press(at, "Save").exception
     assert pages.went, texts(at)

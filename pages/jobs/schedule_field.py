@@ -1,0 +1,101 @@
+"""The job form's Schedule field, which accepts an expression or plain English."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+import streamlit as st
+
+from app.console.drafts import Draft
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.console.widgets.target import show_field_error
+from app.features.sql.calls import MODEL_TIMEOUT_S
+from app.formats.document import write_yaml
+from app.sdk.chronos_client.course import data_of
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import parse_timing
+from pages.jobs.job_timing import TIMING
+
+_EXAMPLE: Final = "every weekday at 7:30 am"
+_PARSED_KEY: Final = "_parsed_schedule"
+_EXPRESSION: Final = re.compile(r"\s*([@*]|\w+[=(]|[\d,/-]+ .*\*|[\d\s,/-]*$)")
+"""Matches text that is meant as an expression, even if it is not a valid one."""
+
+
+def is_in_words(timing: Mapping[str, Any]) -> bool:
+    """Return whether a job's schedule is English that still has to be translated."""
+    try:
+        parse_timing({name: timing[name] for name in ("schedule", "dialect")}, "")
+    except InvalidDocument:
+        return not _EXPRESSION.match(timing["schedule"])
+    return False
+
+
+def schedule_field(
+    console: Console, draft: Draft, values: Mapping[str, Any]
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Show the field and how its words were understood, given the form's other `values`.
+
+    Returns:
+        The job fields that the text sets, and those of a proposal that the user has just accepted.
+        Anything but the grammar's complete reading of a schedule is only proposed.
+    """
+    field = draft.field("schedule")
+    text = st.text_input(
+        "Schedule",
+        draft.base["schedule"],
+        **field,
+        placeholder=f"{_EXAMPLE}, or 30 7 * * 1-5",
+        help="Plain English, a cron expression, @daily, @every 90s or @at 2027-01-01T09:00:00Z. "
+        "Separate several cron expressions with semicolons.",
+    )
+    typed = {"schedule": text}
+    if not is_in_words({**values, **typed}):
+        show_field_error(draft, "schedule")
+        return typed, {}
+    parsed = _parse(
+        console, draft, {"input": text} | {name: values[name] for name in ("timezone", "namespace")}
+    )
+    if not parsed:
+        return typed, {}
+    for note in parsed.get("notes", ()):
+        st.caption(plain(note))
+    fields, partial = parsed["draft"], parsed.get("partial")
+    if partial and partial["schedule"]:
+        fields = fields | {name: partial[name] for name in ("schedule", "timezone")}
+        unused = ", ".join(f"“{plain(words)}”" for words in partial["unused"])
+        st.warning(f"**Not understood:** {unused}. Reword this, or use only the rest:")
+    elif not (parsed["schedule"] and parsed["preview"]):
+        question = parsed["message"] or f"Enter a schedule, such as {_EXAMPLE}."
+        st.markdown(f":orange[:material/help: {plain(question)}]")
+        row = st.container(horizontal=True, gap="xsmall")
+        for choice in parsed["choices"]:
+            answer = {field["key"]: f"{text}, {choice}"}
+            row.button(plain(choice), on_click=st.session_state.update, args=(answer,))
+        return typed, {}
+    else:
+        st.markdown(f"Understood as **{plain(parsed['preview']['words'])}** `{parsed['schedule']}`")
+        if parsed["provider"] != "grammar":
+            st.warning(f"Interpreted by the language model {plain(parsed['provider'])}. Check it.")
+        elif fields.keys() <= {*TIMING}:
+            return {"dialect": "debian", **fields}, {}
+    fields = {name: value for name, value in fields.items() if name != "name" or not values[name]}
+    st.code(write_yaml(fields), language="yaml")
+    return typed, {"dialect": "debian", **fields} if st.button("Use these values") else {}
+
+
+def _parse(console: Console, draft: Draft, sentence: dict[str, str]) -> Any:
+    """Parse a sentence once, so that "in 2 hours" is saved as it was shown. None after an error."""
+    request, parsed = st.session_state.get(_PARSED_KEY, (None, None))
+    if request != (draft.identity, sentence) or not parsed:
+        path = "/api/v1/assistant/parse"
+        parsed = console.attempt(
+            lambda: data_of(
+                console.client.send("POST", path, document=sentence, timeout=MODEL_TIMEOUT_S)
+            )
+        )
+        st.session_state[_PARSED_KEY] = (draft.identity, sentence), parsed
+    return parsed
