@@ -14,17 +14,15 @@ from app.console.login import (
     has_session_expired,
     is_authenticated,
     login_page,
-    show_missing_permission,
     sync_session_cookie,
 )
 from app.console.menu import Menu
 from app.console.namespace_switcher import namespace_switcher, show_chosen_namespace
-from app.console.navigation import ConsolePage, find_pages
+from app.console.navigation import find_pages
 from app.console.session import Console, connect, sync_browser_url
 from app.console.together.presence import show_presence
 from app.console.widgets.browser_scripts import install_browser_scripts
 from app.console.widgets.format import plain
-from app.console.widgets.live import showing_errors
 from app.console.widgets.palette import palette
 from engine.core.alarms import AlarmCode
 from engine.core.english import counted
@@ -43,7 +41,7 @@ def main() -> None:
     knows = is_authenticated(console)
     for entry in discovered:
         targets[entry.path] = st.Page(
-            functools.partial(draw, entry, console),
+            functools.partial(entry.show, console),
             title=entry.page.title,
             icon=entry.page.icon,
             url_path=entry.path,
@@ -82,15 +80,6 @@ def user_menu(console: Console, manual: Any) -> None:
             st.page_link(manual, width="stretch")
         console.choose_zone()
         account_controls(console)
-
-
-def draw(entry: ConsolePage, console: Console) -> None:
-    """Render a console page, or the reason why it cannot be shown."""
-    with showing_errors():
-        if console.may(entry.page.needs):
-            entry.render(console)
-        else:
-            show_missing_permission(entry.page, console)
 
 
 @st.fragment(run_every="15s", key="foot")

@@ -9,10 +9,9 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.config.environment import client_environment
-from app.console.page import Page
 from app.console.session import TOKEN, WHO, Console, show_failure
 from app.console.widgets.layout import not_permitted
-from app.console.widgets.provider import provider_login_button
+from app.console.widgets.provider import identity_provider, provider_login_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -88,6 +87,10 @@ def account_controls(console: Console) -> None:
     about = "Also ends your sessions in other browsers and in chronosctl"
     if st.button("Log out everywhere", width="stretch", help=about):
         _log_out(console, everywhere=True)
+    # A session from the cookie may come from single sign-on, whose users must not get a password.
+    if not st.session_state.get(TOKEN) and identity_provider(console):
+        st.caption("To change the password of a local account, log in with it again.")
+        return
     with st.form("own_password", border=False, clear_on_submit=True):
         old = st.text_input("Password", type="password", autocomplete="current-password")
         new = st.text_input("New password", type="password", autocomplete="new-password")
@@ -103,15 +106,15 @@ def account_controls(console: Console) -> None:
             st.rerun()
 
 
-def show_missing_permission(page: Page, console: Console) -> None:
+def show_missing_permission(title: str, permission: str, console: Console) -> None:
     """Show which permission a page needs, or rerun if it has been granted in the meantime."""
-    check = console.client.auth.can_i(permission=page.needs)
+    check = console.client.auth.can_i(permission=permission)
     if check["allowed"]:
         st.session_state.pop(WHO, None)
         st.rerun()
     granters = ", ".join(check["ask"]) or "anyone with admin:users"
     not_permitted(
-        f"{page.title} needs {page.needs}, which {console.person} lacks", f"{granters} can grant it"
+        f"{title} needs {permission}, which {console.person} lacks", f"{granters} can grant it"
     )
 
 

@@ -9,8 +9,10 @@ from typing import Final
 
 from streamlit.string_util import validate_icon_or_emoji
 
+from app.console.login import show_missing_permission
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.live import showing_errors
 from app.feature import features
 
 MENU: Final = {
@@ -40,11 +42,26 @@ class ConsolePage:
     page: Page
     render: Callable[[Console], None]
 
+    def show(self, console: Console) -> None:
+        """Render the page, or the reason why it cannot be shown."""
+        with showing_errors():
+            if console.may(needs := _permission_for(self.page, console)):
+                self.render(console)
+            else:
+                show_missing_permission(self.page.title, needs, console)
+
+
+def _permission_for(page: Page, console: Console) -> str:
+    """Return the permission that a page needs. Without any role, only the manual is of use."""
+    return page.needs or ("job:read" if page.section and console.has_no_role else "")
+
 
 def is_offered(page: Page, console: Console) -> bool:
     """Return whether the menu shows a page to this user. Its URL works either way."""
     return (
-        not page.hidden and console.may(page.needs) and bool(console.person or not page.with_logins)
+        not page.hidden
+        and console.may(_permission_for(page, console))
+        and bool(console.person or not page.with_logins)
     )
 
 

@@ -73,6 +73,11 @@ class Console:
         """The namespace that the user chose in the sidebar, or "" for all namespaces."""
         return str(st.session_state.get(NAMESPACE_KEY, st.query_params.get(NAMESPACE_KEY)) or "")
 
+    @property
+    def has_no_role(self) -> bool:
+        """Whether the user has logged in, but has no permissions at all."""
+        return WHO in st.session_state and not st.session_state[WHO]["permissions"]
+
     def may(self, permission: str, namespace: str = "") -> bool:
         """Return whether the user has a permission in a namespace, or in any if none is given.
 

@@ -13,6 +13,7 @@ from app.client.api import ApiClient
 from app.console.saving import save_form
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import plain
+from app.console.widgets.provider import identity_provider
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import ResourceForm
 from engine.model.kinds import NAME
@@ -127,10 +128,10 @@ def _password_field(form: ResourceForm) -> bool:
         return False
     return st.checkbox(
         "Create a password for this new user",
-        value=True,
+        value=not identity_provider(form.console),
         key=f"{form.draft.identity}_password",
         persist_state="session",
-        help="Turn this off for users who log in with single sign-on.",
+        help="A user who has a password cannot log in with single sign-on.",
     )
 
 

@@ -52,18 +52,19 @@ def render(console: Console) -> None:
     with header("Calendars", "days and times on which jobs must not run"):
         chosen = st.selectbox(
             "Calendar",
-            [*names, NEW],
+            [*names, NEW] if console.may("calendar:update") else names,
             key="calendar_name",
             bind="query-params",
             label_visibility="collapsed",
         )
-    stored = None if chosen == NEW else console.client.calendars.read(chosen)
+    stored = None if chosen in (NEW, None) else console.client.calendars.read(chosen)
     if stored:
         _warnings(stored)
     left, right = st.columns([1, 1])
-    with left:
-        _form(console, stored)
-    with right:
+    if console.may("calendar:update"):
+        with left:
+            _form(console, stored)
+    with right if console.may("calendar:update") else st.container():
         if stored:
             _closures(console, stored)
             _using_jobs(console, stored)
@@ -139,9 +140,10 @@ def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
                     st.rerun()
 
             effect = f"The calendar **{plain(calendar['name'])}** will be deleted."
-            confirm_button(
-                "Delete", resource_key("delete", calendar), effect, delete, ":material/delete:"
-            )
+            if console.may("calendar:delete"):
+                confirm_button(
+                    "Delete", resource_key("delete", calendar), effect, delete, ":material/delete:"
+                )
             return
         with st.container(horizontal=True):
             for name in calendar["jobs"][:50]:

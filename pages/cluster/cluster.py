@@ -31,9 +31,13 @@ HANDOVER_POLL_S = 0.25
 def render(console: Console) -> None:
     status = console.client.cluster.status()
     with header("Nodes"):
-        if status.get("held") and st.button("Release", icon=":material/play_arrow:"):
+        if (
+            console.may("admin:cluster")
+            and status.get("held")
+            and st.button("Release", icon=":material/play_arrow:")
+        ):
             st.dialog("Release this node?")(release)(console)
-        if len(status["nodes"]) > 1:
+        if console.may("admin:cluster") and len(status["nodes"]) > 1:
             _offer_handover(console, status)
             if st.button("Remove node", icon=":material/remove_circle:"):
                 st.dialog("Remove a node?")(remove_node)(console, status["nodes"])

@@ -73,7 +73,7 @@ NOTES_SHOWN: Final = 5
 
 def render(console: Console) -> None:
     with header("Forecasts", console.times):
-        if st.button(
+        if console.may("model:create") and st.button(
             "Train now",
             icon=":material/model_training:",
             help="Retrain the forecast models now, on the leader",

@@ -14,6 +14,7 @@ import streamlit as st
 from streamlit.delta_generator import DeltaGenerator
 
 from app.console.drafts import Draft, draft_of, open_draft, surviving_reload
+from app.console.login import show_missing_permission
 from app.console.page import Page
 from app.console.session import Console
 from app.console.together.text import text_editor
@@ -75,6 +76,8 @@ def render(console: Console) -> None:
     origin = _origin(console, stored)
     if stored:
         _editor(console, origin, draft_of(origin.name, origin.document, stored["version"]))
+    elif not console.may("job:create"):
+        show_missing_permission(origin.title, "job:create", console)
     else:
         with surviving_reload(console.person, origin.name, origin.document) as draft:
             _editor(console, origin, draft)
@@ -134,13 +137,12 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
     may_write = console.may("job:update", stored["namespace"]) if stored else True
     with header(origin.title, origin.caption):
         run_button = st.container(width="content")
-        save = st.button(
+        save = may_write and st.button(
             "Save",
             type="primary",
             icon=":material/check:",
             shortcut="Ctrl+Enter",
             key=draft.button_key,
-            disabled=not may_write,
         )
     if draft.read()[1]:  # the form needs valid YAML
         st.session_state[VIEW_KEY] = YAML
@@ -188,11 +190,15 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
             toolbar.caption(
                 plain(f"{attempts}, timeout {values['timeout']}"), text_alignment="right"
             )
-            save_and_run = console.may("job:trigger", values["namespace"]) and run_button.button(
-                "Save and run now",
-                icon=":material/play_arrow:",
-                disabled=not (can_run and may_write),
-                key=f"run_{draft.identity}",
+            save_and_run = (
+                may_write
+                and console.may("job:trigger", values["namespace"])
+                and run_button.button(
+                    "Save and run now",
+                    icon=":material/play_arrow:",
+                    disabled=not can_run,
+                    key=f"run_{draft.identity}",
+                )
             )
     if save or save_and_run:
         _save(console, origin, draft, channels, stays=view == YAML, runs=save_and_run)

@@ -219,7 +219,12 @@ def _versions(console: Console, job: types.Job) -> None:
         canary_form(console, job)
     versions = console.client.jobs.list_versions(job["id"])["versions"]
     number = earlier_version(
-        versions, _version_lines, key="job", zone=console.zone_of(job), language="yaml"
+        versions,
+        _version_lines,
+        key="job",
+        may_roll_back=console.may("job:update", job["namespace"]),
+        zone=console.zone_of(job),
+        language="yaml",
     )
     if not number:
         return

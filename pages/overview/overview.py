@@ -39,7 +39,8 @@ FIGURES_SQL: Final = """count(*) FILTER (is_success) / nullif(sum(evaluated), 0)
 
 def render(console: Console) -> None:
     if not console.client.cluster.status()["jobs_total"]:
-        with header("Welcome", "There are no jobs yet. Choose a way to get started."):
+        caption = "There are no jobs yet. Choose a way to get started."
+        with header("Welcome", caption if console.may("job:create") else ""):
             pass
         first_job(console)
         return

@@ -124,7 +124,7 @@ def _on_demand_report(console: Console) -> None:
         st.caption(plain(explanation))
     params, period = _parameters(console, kind)
     top.space("stretch")
-    if top.button("Schedule report", icon=":material/schedule:"):
+    if console.may("job:create") and top.button("Schedule report", icon=":material/schedule:"):
         chosen = {
             f"writes_{name}": str(params.get(name) or "")
             for name in ("namespace", "job", "tag", "slo")

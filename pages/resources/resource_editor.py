@@ -92,6 +92,15 @@ def id_of(resource: Json) -> str:
     return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
 
 
+def may_write(
+    console: Console, kind: types.ResourceKind, verb: str, stored: Json | None = None
+) -> bool:
+    """Return whether to offer creating, updating or deleting a resource of a kind."""
+    return kind["name"] not in KINDS or console.may(
+        KINDS[kind["name"]].route_permission(verb), (stored or {}).get("namespace", "")
+    )
+
+
 def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> None:
     """Show the editor for an existing resource, or for a new one if `key` is empty.
 
@@ -116,11 +125,13 @@ def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> Non
     with header(title, caption):
         if st.button("Back to list", icon=":material/arrow_back:"):
             console.go(PAGE, kind=title_of(kind))
-        if stored and not stored["used_by"]:
+        if stored and not stored["used_by"] and may_write(console, kind, "delete", stored):
             _deletion(console, kind, stored)
         if stored and kind["name"] in TESTABLE_KINDS and st.button("Test", icon=":material/cable:"):
             _test(console, kind["name"], ref)
-        save = st.button("Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter")
+        save = may_write(console, kind, "update" if stored else "create", stored) and st.button(
+            "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter"
+        )
     with st.container():  # always present, so that later elements do not move during typing
         _notes(writing, stored, kind)
         suspension_notice(stored or {})
@@ -315,6 +326,7 @@ def _versions(console: Console, kind: types.ResourceKind, stored: Json) -> None:
         versions,
         lambda config: write_yaml(config).splitlines(),
         key="resource",
+        may_roll_back=may_write(console, kind, "update", stored),
         zone=console.zone,
         language="yaml",
     )

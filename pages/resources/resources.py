@@ -22,6 +22,7 @@ from pages.resources.resource_editor import (
     Json,
     describe_kind,
     id_of,
+    may_write,
     noun_of,
     path_of,
     resource_editor,
@@ -62,10 +63,12 @@ def _list(
     console: Console, kinds: dict[str, types.ResourceKind], unknown: list[types.UnknownKind]
 ) -> None:
     with header("All resources", "every kind of configuration except jobs, as a form and as YAML"):
-        add = st.button("New", type="primary", icon=":material/add:")
+        actions = st.container(width="content")
     kind = _select_kind(console, kinds.values())
     name = kind["name"]
-    if add:
+    if may_write(console, kind, "create") and actions.button(
+        "New", type="primary", icon=":material/add:"
+    ):
         console.go("resources", new=name)
     dedicated_page = next(
         (candidate for candidate in find_pages() if name in candidate.page.kinds), None

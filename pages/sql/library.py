@@ -109,9 +109,13 @@ def _rows(console: Console, queries: list[types.Query], search: str) -> None:
             if not query["built_in"]:
                 ref = ref_of(query)
                 st.caption(plain(ref), width="content")
-                if st.button("Schedule", key=f"schedule_{ref}", type="tertiary"):
+                if console.may("job:create") and st.button(
+                    "Schedule", key=f"schedule_{ref}", type="tertiary"
+                ):
                     console.go("editor", writes=ref, report_namespace=query["namespace"])
-                if st.button("Delete", key=resource_key("delete", query), type="tertiary"):
+                if console.may("query:delete", query["namespace"]) and st.button(
+                    "Delete", key=resource_key("delete", query), type="tertiary"
+                ):
                     _delete_dialog(console, ref, query["version"])
 
 

@@ -93,7 +93,7 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
             library.sample_queries(saved)
         with toolbar:  # after the result, whose controls choose the chart
             document = query_document(sql, values, query)
-            if st.button("Save", icon=":material/save:"):
+            if console.may("query:update") and st.button("Save", icon=":material/save:"):
                 library.save_dialog(console, document, query)
             if "answer" in st.session_state.get(REQUEST, {}):
                 pin_button(console, query["title"] if query else "Query result", query=document)

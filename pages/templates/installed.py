@@ -53,7 +53,9 @@ def render(console: Console) -> None:
                 f":gray[{plain(job['template'])} · {plain(version)}]",
                 width="stretch",
             )
-            if job["state"] == "upgradable" and st.button(
-                "Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:"
+            if (
+                console.may("job:update", job["namespace"])
+                and job["state"] == "upgradable"
+                and st.button("Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:")
             ):
                 console.go("upgrade", id=job["job_id"])

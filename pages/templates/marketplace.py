@@ -38,7 +38,9 @@ def render(console: Console) -> None:
     if st.query_params.get("market_view") == "Installed":  # a URL of earlier releases
         console.go("installed")
     with header("Marketplace", "Create jobs from ready-made templates."):
-        if st.button("Publish template", icon=":material/publish:"):
+        if console.may("template:create") and st.button(
+            "Publish template", icon=":material/publish:"
+        ):
             _publish(console)
     _templates(console)
 

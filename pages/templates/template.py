@@ -51,7 +51,7 @@ def render(console: Console) -> None:
     origin = "built in" if template["built_in"] else f"user-defined in {template['namespace']}"
     caption = f"{template['category']} · version {template['version']} · {origin}"
     with header(template["title"], caption):
-        install = st.button(
+        install = console.may("job:create", template["namespace"] or "") and st.button(
             "Install",
             type="primary",
             icon=":material/download:",
@@ -211,7 +211,11 @@ def _versions_and_export(
                 icon=":material/ios_share:",
                 key="template_export",
             )
-            if not template["built_in"] and st.button("Withdraw", icon=":material/delete:"):
+            if (
+                not template["built_in"]
+                and console.may("template:delete", template["namespace"] or "")
+                and st.button("Withdraw", icon=":material/delete:")
+            ):
                 _confirm_withdraw(console, template)
     console.link("All templates", "marketplace")
 

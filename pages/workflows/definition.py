@@ -47,6 +47,7 @@ def workflow_versions(console: Console, workflow: types.Workflow) -> None:
         console.client.jobs.list_versions(identity)["versions"],
         _version_lines,
         key="workflow",
+        may_roll_back=console.may("job:update", workflow["namespace"]),
         zone=console.zone_of(workflow),
         language="yaml",
     )

@@ -58,6 +58,12 @@ def empty_state(title: str, text: str, *, key: str) -> None:
 
 def first_job(console: Console) -> None:
     """Show three ways to get started: create a job, import a crontab or load the demo."""
+    if not console.may("job:create"):
+        hint = (
+            "Ask an administrator for access to other namespaces, or for a role that creates jobs."
+        )
+        empty_state("There are no jobs that you may see", hint, key="no_jobs")
+        return
     create, bring, explore = st.columns(3)
     with (
         create,

@@ -40,7 +40,7 @@ def pause_banner(console: Console, job: Mapping[str, Any]) -> None:
     with st.container(horizontal=True, vertical_alignment="center", key="card_paused"):
         summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
         st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
-        if st.button(
+        if console.may("pause:delete", job["namespace"]) and st.button(
             "Resume", icon=":material/play_arrow:", key=subject_key("job_resume", pause["id"])
         ):
             end_pause(console, pause)

@@ -19,6 +19,7 @@ def earlier_version(
     *,
     key: str,
     zone: str,
+    may_roll_back: bool,
     language: str = "json",
 ) -> int:
     """Compare a selected version with the newest; return its number on rollback, else 0.
@@ -28,6 +29,7 @@ def earlier_version(
         lines: converts a version's document to the lines that are compared.
         key: the prefix of the fields' keys, which are also used in the URL.
         zone: the time zone for displayed times.
+        may_roll_back: whether to offer the rollback.
         language: the language of the documents, for syntax highlighting.
     """
     if len(versions) < 2:
@@ -72,7 +74,7 @@ def earlier_version(
                     "stored."
                 )
             )
-        is_asked = st.button(
+        is_asked = may_roll_back and st.button(
             f"Roll back to version {chosen}",
             icon=":material/undo:",
             key=f"{key}_rollback",

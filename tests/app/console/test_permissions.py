@@ -71,5 +71,5 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     auth = SimpleNamespace(can_i=lambda **_: {"allowed": False, "ask": ["bob"]})
     console.client = SimpleNamespace(auth=auth)
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
-    login.show_missing_permission(audit, console)
+    login.show_missing_permission(audit.title, audit.needs, console)
     assert messages == ["Audit log needs admin:audit, which ann lacks", "bob can grant it"]

@@ -37,6 +37,8 @@ def test_provider_group_grants_a_role(console: str, private_page: Page) -> None:
     expect(page.get_by_role("heading", name="Secrets")).to_be_visible()
     idle(page)
     page.get_by_role("button", name="ann").click()
+    expect(page.get_by_text("password of a local account")).to_be_visible()
+    expect(page.get_by_role("button", name="Change password")).to_have_count(0)
     page.get_by_role("button", name="Log out", exact=True).click()
     log_in(page, "bob")
     page.wait_for_url(secrets)

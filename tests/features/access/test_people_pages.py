@@ -152,3 +152,11 @@ def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(
     press(at, "Transfer resources")
     (owned,) = admin.client.owners.list_owned_resources()["resources"]
     assert (owned["resource"], owned["owner"]) == ("trigger/web/push", "finn")
+
+
+def test_no_password_is_the_default_with_single_sign_on(
+    admin: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pages.access.access_form.identity_provider", lambda _: {"title": "Okta"})
+    give_access(admin, "sam", "web")
+    assert not admin.client.users.read("sam")["has_password"]
