@@ -11,7 +11,7 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import has_error, show_field_error
 from app.features.sql.calls import MODEL_TIMEOUT_S
 from app.formats.document import write_yaml
 from app.sdk.chronos_client.course import data_of
@@ -68,6 +68,8 @@ def schedule_field(
         fields = fields | {name: partial[name] for name in ("schedule", "timezone")}
         unused = ", ".join(f"“{plain(words)}”" for words in partial["unused"])
         st.warning(f"**Not understood:** {unused}. Reword this, or use only the rest:")
+        if parsed["message"].endswith(")"):  # a language model's error is in parentheses
+            st.caption(plain(parsed["message"]))
     elif not (parsed["schedule"] and parsed["preview"]):
         question = parsed["message"] or f"Enter a schedule, such as {_EXAMPLE}."
         st.markdown(f":orange[:material/help: {plain(question)}]")
@@ -83,6 +85,8 @@ def schedule_field(
         elif fields.keys() <= {*TIMING}:
             return {"dialect": "debian", **fields}, {}
     fields = {name: value for name, value in fields.items() if name != "name" or not values[name]}
+    if has_error(draft, "schedule"):
+        st.markdown(":red[:material/error: Confirm these values before you save.]")
     st.code(write_yaml(fields), language="yaml")
     return typed, {"dialect": "debian", **fields} if st.button("Use these values") else {}
 

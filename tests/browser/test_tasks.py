@@ -301,8 +301,10 @@ def test_replay_a_run(user: User, ended: dict[str, str]) -> None:
 def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node: Node) -> None:
     with user.task(clicks=0) as page:
         page.keyboard.press("n")
-        user.tab_to(page.get_by_label(SENTENCE, exact=True))
+        user.tab_to(page.get_by_label("Schedule", exact=True))
         page.keyboard.type("run /bin/false every night at 2am, retry once")
+        page.keyboard.press("Enter")
+        user.tab_to(page.get_by_role("button", name="Use these values"))
         page.keyboard.press("Enter")
         expect(page.get_by_label("Name", exact=True).first).to_have_value("false")
         user.tab_to(page.get_by_role("button", name="Save and run now"), "Shift+Tab")

@@ -82,7 +82,7 @@ def test_a_models_reading_is_confirmed_and_checked_against_policies(module_pages
     module_pages.client.policies.create(
         {"id": "quiet", "name": "quiet", "type": "job", "action": "deny", "rules": [rule]}
     )
-    at = describe_job(module_pages, "um zwei Uhr")
+    at = describe_job(module_pages, "every day at zwei Uhr")
     assert "language model small" in at.warning[0].value
     text_input(at, "Name").set_value("noisy")
     text_input(at, "URL").set_value(URL).run()
