@@ -8,7 +8,7 @@ from typing import Any
 import streamlit as st
 
 from app.console.drafts import Draft
-from app.console.widgets.target import has_error, show_field_error, text_field
+from app.console.widgets.target import choice_field, has_error, show_field_error, text_field
 from engine.core import limits
 from engine.model.jobs.document import FAILURES_MAX
 from engine.model.jobs.job import (
@@ -95,13 +95,12 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
                 **_field_for_target(draft, "timeout", stored["timeout"], defaults.get("timeout")),
             )
             show_field_error(draft, "timeout")
-        ends = list(AFTER_LAST_RUN)
-        after_last_run = row[3].selectbox(
+        after_last_run = choice_field(
+            row[3],
+            draft,
             "After its last run, the job",
-            ends,
-            ends.index(stored.get("after_last_run", "keep")),
-            **draft.field("after_last_run"),
-            format_func=AFTER_LAST_RUN.__getitem__,
+            "after_last_run",
+            AFTER_LAST_RUN,
             help=("Applies when the schedule has ended, as with a one-time @at schedule."),
         )
         waits = st.columns(4)
@@ -207,13 +206,12 @@ def _semaphore_fields(draft: Draft) -> dict[str, Any]:
             "the Quotas page."
         ),
     )
-    choices = list(WHEN_FULL)
-    on_full = row[1].selectbox(
+    on_full = choice_field(
+        row[1],
+        draft,
         "If a limit is reached, a run",
-        choices,
-        choices.index(stored.get("on_full", "wait")),
-        **draft.field("on_full"),
-        format_func=WHEN_FULL.__getitem__,
+        "on_full",
+        WHEN_FULL,
         help=(
             "Applies while a semaphore has no free permit, or a quota of the namespace is used up."
         ),

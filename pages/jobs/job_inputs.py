@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.schema_form import read_yaml
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import has_error, show_field_error
 from app.formats.document import write_yaml
 
 INPUT_FIELDS = {
@@ -21,8 +21,8 @@ INPUT_FIELDS = {
 def input_fields(draft: Draft) -> dict[str, Any]:
     """Show the job editor's Inputs section, and return its values by job field."""
     values = {}
-    has_error = any(name.startswith(tuple(INPUT_FIELDS)) for name, _ in draft.errors)
-    with st.expander("Inputs", expanded=has_error or bool(draft.base.get("inputs"))):
+    is_rejected = any(has_error(draft, name) for name in INPUT_FIELDS)
+    with st.expander("Inputs", expanded=is_rejected or bool(draft.base.get("inputs"))):
         st.caption("Written in YAML. The request reads an input as `${{ inputs.NAME }}`.")
         for name, (label, example) in INPUT_FIELDS.items():
             stored = draft.base.get(name)

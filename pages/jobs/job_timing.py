@@ -9,7 +9,7 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.moments import HELP, read_moment
-from app.console.widgets.target import has_error, show_field_error, text_field
+from app.console.widgets.target import choice_field, has_error, show_field_error, text_field
 from pages.jobs.job_defaults import needs_attention
 
 TIMING = (
@@ -53,13 +53,12 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         **draft.field("dialect"),
         help="The cron implementation that the expression is written for.",
     )
-    policies = list(CLOCK_CHANGES)
-    dst = row[1].selectbox(
+    dst = choice_field(
+        row[1],
+        draft,
         "When clocks change",
-        policies,
-        policies.index(stored["dst"]),
-        **draft.field("dst"),
-        format_func=CLOCK_CHANGES.__getitem__,
+        "dst",
+        CLOCK_CHANGES,
         help=(
             "How to handle times that daylight saving skips or repeats. The card alongside "
             "shows the effect."
@@ -76,13 +75,12 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
             "at its scheduled time."
         ),
     )
-    starts = list(WINDOW_STARTS)
-    window_start = row[3].selectbox(
+    window_start = choice_field(
+        row[3],
+        draft,
         "Start in the window",
-        starts,
-        starts.index(stored["window_start"]),
-        **draft.field("window_start"),
-        format_func=WINDOW_STARTS.__getitem__,
+        "window_start",
+        WINDOW_STARTS,
         help=(
             "At random: each run starts at a random point in the window, which spreads "
             "the load of many jobs. At the scheduled time: the run starts on time, unless the "
@@ -134,12 +132,5 @@ def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
         show_field_error(draft, "calendar")
     if not calendar:
         return {"calendar": "", "on_closed": stored["on_closed"]}
-    rules = list(CLOSED)
-    on_closed = row[1].selectbox(
-        "During a closure, the job",
-        rules,
-        rules.index(stored["on_closed"]),
-        **draft.field("on_closed"),
-        format_func=CLOSED.__getitem__,
-    )
+    on_closed = choice_field(row[1], draft, "During a closure, the job", "on_closed", CLOSED)
     return {"calendar": calendar, "on_closed": on_closed}

@@ -364,6 +364,16 @@ def text_field(
     return text
 
 
+def choice_field(
+    parent: Any, draft: Draft, label: str, name: str, labels: Mapping[str, str], **options: Any
+) -> str:
+    """Show a select box for a job field in a container. `labels` has the label of each value."""
+    index = list(labels).index(draft.base[name])
+    return str(
+        parent.selectbox(label, list(labels), index, labels.get, **draft.field(name), **options)
+    )
+
+
 def has_error(draft: Draft, field: str) -> bool:
     """Return whether the server rejected a field or a part of it."""
     return any(error_belongs_to(name, field) for name, _ in draft.errors)
