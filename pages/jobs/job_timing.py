@@ -9,13 +9,14 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.moments import HELP, read_moment
-from app.console.widgets.target import show_field_error
+from app.console.widgets.target import choice_field, has_error, show_field_error, text_field
 from pages.jobs.job_defaults import needs_attention
 
 TIMING = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at"),
     *("calendar", "on_closed", "window", "window_start"),
 )
+ZONES = ("UTC", "Europe/Berlin", "Europe/London", "America/New_York", "Asia/Tokyo")
 DIALECTS = ("debian", "quartz", "robfig", "kubernetes", "aws")
 CLOCK_CHANGES = {
     "debian": "as Debian's cron",
@@ -31,11 +32,14 @@ CLOSED = {
 }
 
 
-def timing_fields(console: Console, draft: Draft, timezone: str) -> dict[str, Any]:
+def timing_fields(console: Console, draft: Draft) -> dict[str, Any]:
     """Show the job editor's advanced schedule section, and return its values by job field."""
-    title = "Schedule options: dialect, clock changes, window, bounds, calendar"
-    with st.expander(title, expanded=needs_attention(draft, TIMING[2:])):
-        return _schedule_fields(draft, timezone) | _calendar_fields(console, draft)
+    is_open = needs_attention(draft, TIMING[2:]) or has_error(draft, "timezone")
+    with st.expander("Schedule options: time zone, window, dates, calendar", expanded=is_open):
+        zones = list(dict.fromkeys([draft.base["timezone"], *ZONES]))
+        zone = st.selectbox("Time zone", zones, **draft.field("zone"), accept_new_options=True)
+        show_field_error(draft, "timezone")
+        return {"timezone": zone} | _schedule_fields(draft, zone) | _calendar_fields(console, draft)
 
 
 def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
@@ -49,36 +53,34 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         **draft.field("dialect"),
         help="The cron implementation that the expression is written for.",
     )
-    policies = list(CLOCK_CHANGES)
-    dst = row[1].selectbox(
+    dst = choice_field(
+        row[1],
+        draft,
         "When clocks change",
-        policies,
-        policies.index(stored["dst"]),
-        **draft.field("dst"),
-        format_func=CLOCK_CHANGES.__getitem__,
+        "dst",
+        CLOCK_CHANGES,
         help=(
             "How to handle times that daylight saving skips or repeats. The card alongside "
             "shows the effect."
         ),
     )
-    with row[2]:
-        window = st.text_input(
-            "Window",
-            stored["window"],
-            **draft.field("window"),
-            help=(
-                "The job may start up to this long after its scheduled time. With 0s, it starts "
-                "at its scheduled time."
-            ),
-        )
-        show_field_error(draft, "window")
-    starts = list(WINDOW_STARTS)
-    window_start = row[3].selectbox(
+    window = text_field(
+        row[2],
+        draft,
+        "Window",
+        "window",
+        stored["window"],
+        help=(
+            "The job may start up to this long after its scheduled time. With 0s, it starts "
+            "at its scheduled time."
+        ),
+    )
+    window_start = choice_field(
+        row[3],
+        draft,
         "Start in the window",
-        starts,
-        starts.index(stored["window_start"]),
-        **draft.field("window_start"),
-        format_func=WINDOW_STARTS.__getitem__,
+        "window_start",
+        WINDOW_STARTS,
         help=(
             "At random: each run starts at a random point in the window, which spreads "
             "the load of many jobs. At the scheduled time: the run starts on time, unless the "
@@ -130,12 +132,5 @@ def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
         show_field_error(draft, "calendar")
     if not calendar:
         return {"calendar": "", "on_closed": stored["on_closed"]}
-    rules = list(CLOSED)
-    on_closed = row[1].selectbox(
-        "During a closure, the job",
-        rules,
-        rules.index(stored["on_closed"]),
-        **draft.field("on_closed"),
-        format_func=CLOSED.__getitem__,
-    )
+    on_closed = choice_field(row[1], draft, "During a closure, the job", "on_closed", CLOSED)
     return {"calendar": calendar, "on_closed": on_closed}

@@ -58,11 +58,19 @@ def empty_state(title: str, text: str, *, key: str) -> None:
 
 def first_job(console: Console) -> None:
     """Show three ways to get started: create a job, import a crontab or load the demo."""
+    if not console.may("job:create"):
+        hint = (
+            "Ask an administrator for access to other namespaces, or for a role that creates jobs."
+        )
+        empty_state("There are no jobs that you may see", hint, key="no_jobs")
+        return
     create, bring, explore = st.columns(3)
     with (
         create,
         _getting_started_card(
-            "Create a job", "All you need is a name, a schedule and a URL.", key="create"
+            "Create a job",
+            "All you need is a name, a schedule, and a command or URL.",
+            key="create",
         ),
     ):
         if st.button("Create your first job", type="primary", icon=":material/add:"):
