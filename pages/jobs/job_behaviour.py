@@ -12,6 +12,7 @@ from app.console.widgets.target import choice_field, has_error, show_field_error
 from engine.core import limits
 from engine.model.jobs.document import FAILURES_MAX
 from engine.model.jobs.job import (
+    COMMAND,
     Concurrency,
     MissedRunPolicy,
     Sensitivity,
@@ -48,6 +49,29 @@ def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -
     return {"value": command_value if typed == value else typed, **draft.field(f"command_{name}")}
 
 
+def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """Show a command's fields `mail_output` and `as_cron`, and return those that are set."""
+    to = draft.base.get("mail_output") or ""
+    values = {
+        "mail_output": text_field(
+            st,
+            draft,
+            "Mail its output to",
+            "mail_output",
+            "true" if to is True else to,
+            placeholder="ops@example.com",
+        ),
+        "as_cron": st.checkbox(
+            "Belongs to its machine, as under cron",
+            **_field_for_target(
+                draft, "as_cron", bool(draft.base.get("as_cron")), defaults.get("as_cron")
+            ),
+            help="It needs no slot, and follows Missed runs while its worker is away.",
+        ),
+    }
+    return {name: value for name, value in values.items() if value}
+
+
 def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -> dict[str, Any]:
     """Show the Behaviour section, and return its values. `defaults` are the target type's."""
     stored = draft.base
@@ -60,7 +84,12 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
 
     has_condition = bool(stored.get("success_condition")) or has_error(draft, "success_condition")
     about = "Retries, timeout, concurrency and missed runs"
-    with st.expander(about, expanded=has_condition or needs_attention(draft, BEHAVIOUR)):
+    with st.expander(
+        about,
+        expanded=has_condition
+        or has_error(draft, "mail_output")
+        or needs_attention(draft, BEHAVIOUR),
+    ):
         doubts = st.columns(2)
         concurrency = doubts[0].selectbox(
             "Overlap", **choice("concurrency", [rule.value for rule in Concurrency])
@@ -125,6 +154,7 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
         )
         show_field_error(draft, "retry_policy")
         shared = _success_condition_field(draft, protocol) | _semaphore_fields(draft)
+        shared |= _cron_fields(draft, defaults) if protocol == COMMAND else {}
         monitoring = _monitoring_fields(draft)
         awaited = dependencies(draft)
         regions = region_config(draft)

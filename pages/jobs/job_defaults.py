@@ -7,7 +7,8 @@ from typing import Any
 
 from app.console.drafts import Draft
 from app.console.widgets.target import EMPTY_WEBHOOK, has_error
-from engine.model.jobs.job import COMMAND, COMMAND_ATTEMPTS, COMMAND_PROTOCOLS, COMMAND_TIMEOUT
+from engine.model.jobs.job import COMMAND, COMMAND_PROTOCOLS
+from engine.model.jobs.short_form import CRON_DEFAULTS
 
 NEW_JOB: dict[str, Any] = {
     "name": "",
@@ -45,14 +46,6 @@ NEW_JOB: dict[str, Any] = {
     "window_start": "drawn",
     "enabled": True,
 }
-CRON_DEFAULTS: Mapping[str, Any] = {
-    "timeout": COMMAND_TIMEOUT,
-    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
-    "guarantee": "at_most_once",
-    "missed_run_policy": "ignore",
-    "concurrency": "allow",
-}
-"""The fields with which a new command job behaves as it would under cron."""
 
 
 def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:
@@ -61,7 +54,7 @@ def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:
     return {
         name: CRON_DEFAULTS[name]
         for name in names
-        if protocol in COMMAND_PROTOCOLS and values[name] == NEW_JOB[name]
+        if protocol in COMMAND_PROTOCOLS and values.get(name) == NEW_JOB.get(name)
     }
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from copy import deepcopy
 from typing import Any, Final, NamedTuple
 
@@ -22,6 +23,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference, is_sensitive
 from engine.model.credentials.references import SECRETS
 from engine.model.jobs.job import HEARTBEAT
+from engine.model.jobs.short_form import expanded
 from engine.model.targets import PROTOCOLS
 from pages.jobs.definition import editable_fields, protocol_of
 from pages.jobs.form_values import form_values
@@ -35,7 +37,7 @@ from pages.jobs.schedule_field import schedule_field
 FIELDS: Final = (
     *("name", "namespace", "description", "tags", *TIMING, *INPUT_FIELDS),
     *("guarantee", "success_condition", "catch_up_window", "timeout", "retry_policy"),
-    *("semaphores", "dependencies", "region_config"),
+    *("semaphores", "dependencies", "region_config", "mail_output"),
     *(f"webhook.{name}" for name in ("url", "headers", "body", "auth", "connection", "accepted")),
     *(f"webhook.{name}" for name in ("success_codes", "retry_codes", "status_url", "cloudevent")),
     *("webhook.follow_redirects", "webhook.signing_keys"),
@@ -65,6 +67,9 @@ def job_form(
     document = draft.document()
     key = draft.field("not_shown")["key"]
     if not draft.base:
+        with suppress(InvalidDocument):  # saving reports it
+            if (full := expanded(document, enabled=not stored or stored["enabled"])) != document:
+                draft.text, document = text_with(draft.text, full), dict(full)
         draft.base, st.session_state[key] = form_values(job_fields(document), stored)
     if not_shown := st.session_state[key]:
         st.warning(

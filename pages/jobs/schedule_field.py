@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import streamlit as st
 
+from app.client.schedule_words import on_24_hour_clock
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -19,7 +20,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_timing
 from pages.jobs.job_timing import TIMING
 
-_EXAMPLE: Final = "every weekday at 7:30 am"
+_EXAMPLE: Final = "every weekday at 7:30"
 _PARSED_KEY: Final = "_parsed_schedule"
 _EXPRESSION: Final = re.compile(r"\s*([@*]|\w+[=(]|[\d,/-]+ .*\*|[\d\s,/-]*$)")
 """Matches text that is meant as an expression, even if it is not a valid one."""
@@ -57,7 +58,10 @@ def schedule_field(
         show_field_error(draft, "schedule")
         return typed, {}
     parsed = _parse(
-        console, draft, {"input": text} | {name: values[name] for name in ("timezone", "namespace")}
+        console,
+        draft,
+        {"input": on_24_hour_clock(text)}
+        | {name: values[name] for name in ("timezone", "namespace")},
     )
     if not parsed:
         return typed, {}

@@ -33,7 +33,7 @@ MAILTO=""
 def machine(tmp_path):
     tmp_path.chmod(0o755)
     machine = Machine(tmp_path)
-    machine.write("var/spool/cron/crontabs/alice", CRONTAB, 0o600, "alice")
+    machine.write("var/spool/cron/crontabs/root", CRONTAB, 0o600)
     return machine
 
 
@@ -43,7 +43,7 @@ def ran(machine):
 
 def minutes(machine):
     """Yield the three minutes in which the machine is up. It reboots before the second."""
-    machine.write("tmp/ran", "", owner="alice")
+    machine.write("tmp/ran", "")
     machine.boot()
     machine.write("run/crond.reboot", "")  # it has been up for a while
     yield 1

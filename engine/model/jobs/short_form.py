@@ -6,13 +6,14 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
 
 SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
 CRON_DEFAULTS: Final[dict[str, Any]] = {
-    "timeout": "24h",
+    "timeout": COMMAND_TIMEOUT,
     "concurrency": "allow",
     "missed_run_policy": "ignore",
-    "retry_policy": {"max_attempts": 1},
+    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
     "guarantee": "at_most_once",
     "as_cron": True,
 }

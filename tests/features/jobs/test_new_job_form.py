@@ -63,7 +63,7 @@ def test_a_command_takes_five_controls_and_behaves_as_under_cron(
     node: PageNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.console.session.viewer_zone", lambda: "Asia/Tokyo")
-    app = command_form(node, "first", "every weekday at 7:30 am")
+    app = command_form(node, "first", "every weekday at 7:30")
     assert visible_controls(app.main) == ["Name", KIND, "Run ∗", "Schedule", "Channels to notify"]
     assert "Understood as" in unescaped_texts(app)
     job = saved(node, app)

@@ -10,12 +10,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from engine.core.ids import new_request_id
 from engine.core.system.processes import descendants
 from tests.kit.cluster import PATIENCE_S, ROOT, Node, free_ports, wait_for
 from tests.kit.programs import CACHE, require_program, require_root
@@ -140,7 +140,7 @@ class Machine:
 
     def boot(self) -> None:
         self.path("run/crond.reboot").unlink(missing_ok=True)
-        self.write("run/boot_id", str(uuid.uuid4()))
+        self.write("run/boot_id", new_request_id())
 
     @contextmanager
     def worker(self, node: Node) -> Iterator[None]:
