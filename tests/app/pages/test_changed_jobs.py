@@ -60,10 +60,17 @@ def test_a_job_that_was_created_again_is_not_paused(module_pages: Pages) -> None
     assert not jobs.read(second).get("paused")
 
 
-def test_only_the_moves_that_were_shown_are_applied_and_undone(module_pages: Pages) -> None:
+def test_only_the_moves_that_were_shown_are_applied(module_pages: Pages) -> None:
     jobs = module_pages.client.jobs
     ids = [
-        create(module_pages, f"job-{n}", namespace="crowd", window="1h", window_start="fixed")
+        create(
+            module_pages,
+            f"job-{n}",
+            namespace="crowd",
+            window="1h",
+            window_start="fixed",
+            webhook={"url": "http://127.0.0.2:1/"},
+        )
         for n in range(12)
     ]
     at = module_pages.open("advice.schedules", schedules_view="Crowded minutes", ns="crowd")
