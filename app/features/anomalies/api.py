@@ -63,7 +63,6 @@ from app.features.anomalies.schemas import (
 )
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.wiring import anomaly_monitor
-from app.features.anomalies.writes import FindingWrites
 from app.writes.job_refs import lookup_job
 from engine.core.clock import HOUR_US, rfc3339
 from engine.core.english import counted
@@ -75,6 +74,7 @@ from engine.guard.caller import access_of
 from engine.history.readable import Ended
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
 from engine.model.jobs.job import Job
+from engine.state.messages.findings import ChangeFinding, GiveFeedback
 from engine.state.rules.findings import ANOMALY_RETENTION_US
 
 if TYPE_CHECKING:
@@ -412,9 +412,8 @@ async def give_feedback(request: Request, finding_id: str, key: Key) -> Reply[Fi
         raise invalid("repeats", reason, "remove it, or mark the slowdown after it has ended")
     repeats = Recurrence(given.repeats) if given.repeats else None
     for target, request_id in _targets(services, finding_id, key, with_resolved=True).items():
-        await services.gate.writer(FindingWrites).give_feedback(
-            target, feedback, repeats, given.note, actor=actor_of(request), request_id=request_id
-        )
+        command = GiveFeedback(id=target, feedback=feedback, repeats=repeats, note=given.note)
+        await services.gate.proposer.propose(command, actor_of(request), request_id)
     return answer(_finding_by_id(request, finding_id))
 
 
@@ -439,9 +438,8 @@ async def judge_finding(
     services = services_of(request)
     targets = _targets(services, finding_id, key, with_resolved=action == "reopen")
     for target, request_id in targets.items():
-        await services.gate.writer(FindingWrites).judge(
-            target, ACTIONS[action], note, actor=actor_of(request), request_id=request_id
-        )
+        command = ChangeFinding(id=target, state=ACTIONS[action], note=note)
+        await services.gate.proposer.propose(command, actor_of(request), request_id)
     return answer(_finding_by_id(request, finding_id))
 
 

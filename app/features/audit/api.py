@@ -41,7 +41,6 @@ from app.features.audit.schemas import (
     SignedHead,
 )
 from app.features.audit.wiring import audit_tree, audit_verifier, legal_holds
-from app.features.audit.writes import AuditWrites
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
@@ -53,6 +52,7 @@ from engine.history.audit.tree import AuditPosition
 from engine.model.kinds import KINDS
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.record import BLOCK, ERASURE, RESOLUTION
+from engine.state.messages import audit as commands
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -265,9 +265,8 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]
         raise Refusal("CONFLICT", f"signing was not restarted: {detail}", [problem])
     blanks = await run_in_threadpool(verifier.unproven_blanks) if accepts else []
     accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
-    await services.gate.writer(AuditWrites).resolve(
-        reason, accepted, restart_signing=restart, actor=actor, request_id=key
-    )
+    command = commands.ResolveAuditAlarm(reason=reason, restart_signing=restart, accepted=accepted)
+    await services.gate.proposer.propose(command, actor, key)
     return answer(await run_in_threadpool(_verification_status, services, accepts))
 
 
@@ -418,9 +417,10 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
         if person and remaining == ErasurePlan():
             return person
         part = sub_request_id(request_id, f"again {number}") if number else request_id
-        pseudonym = await services.gate.writer(AuditWrites).erase(
-            name, *remaining, previous=previous, actor=actor, request_id=part
-        )
+        command = commands.ErasePerson(name=name, previous=previous, **remaining._asdict())
+        if not services.gate.proposer.is_supported(command):
+            command = commands.ErasePerson(name=name)
+        pseudonym = await services.gate.proposer.propose(command, actor, part)
         person = person or pseudonym
     raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")
 

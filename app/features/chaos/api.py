@@ -21,7 +21,6 @@ from app.features.chaos.schemas import (
     ExperimentTimeline,
     TrialRuns,
 )
-from app.features.chaos.writes import ExperimentWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
@@ -30,6 +29,7 @@ from engine.model.faults import FAULTS
 from engine.model.kinds import KINDS
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.trial import RUNS, Measured, Trial
+from engine.state.messages.experiments import AskTrial
 
 STEP_US: Final = SECOND_US
 BEGINS: Final = "begins"
@@ -43,8 +43,8 @@ router = StatusRouter(EXPERIMENT, needs="experiment:read")
 @needs("experiment:run", everywhere=True)
 async def stop_all_experiments(request: Request, key: Key) -> Reply[ExperimentStates]:
     """Stop all chaos experiments immediately."""
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).end("", actor=actor_of(request), request_id=key)
+    command = AskTrial(experiment="", halts=True)
+    await node_services(request).gate.proposer.propose(command, actor_of(request), key)
     return answer(await _all_statuses(request), 202)
 
 
@@ -66,9 +66,8 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Reply[Experime
     """Start a chaos experiment."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).begin(
-        _name(experiment), actor=actor_of(request), request_id=key
+    await services.gate.proposer.propose(
+        AskTrial(experiment=_name(experiment)), actor_of(request), key
     )
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
@@ -83,10 +82,8 @@ async def stop_experiment(request: Request, ref: str, key: Key) -> Reply[Experim
     """Stop a chaos experiment immediately."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).end(
-        _name(experiment), actor=actor_of(request), request_id=key
-    )
+    command = AskTrial(experiment=_name(experiment), halts=True)
+    await services.gate.proposer.propose(command, actor_of(request), key)
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 

@@ -22,11 +22,12 @@ from app.features.cluster.schemas import (
     Transfer,
     Transferred,
 )
-from app.features.cluster.writes import LogClock
 from app.features.pauses.writes import PauseWrites
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.guard.caller import access_of
+from engine.scheduler.time_correction import BEHIND_US
+from engine.state.messages.time import SetTimeBack
 
 router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["cluster"])
 
@@ -87,8 +88,16 @@ async def set_time_back(request: Request, key: Key) -> Reply[SetBack]:
     services = services_of(request)
     if services.node.status().get("held"):  # a standby would not reschedule its jobs
         raise Refused("CONFLICT", "this node is held in standby: release it first")
-    clock = services.gate.writer(LogClock)
-    return answer({"seconds": await clock.set_back(actor=actor_of(request), request_id=key)})
+    await services.gate.store.ready()
+    now = services.gate.clock.now_us()
+    if services.gate.view.now_us - now <= BEHIND_US:
+        raise Refused(
+            "CONFLICT",
+            "schedules already follow the cluster's clocks, so there is nothing to set back",
+        )
+    command = SetTimeBack(epoch=services.gate.view.epoch, to_us=now)
+    ahead_us = await services.gate.proposer.propose(command, actor_of(request), key)
+    return answer({"seconds": ahead_us / 1e6})
 
 
 @router.post(

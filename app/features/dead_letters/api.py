@@ -29,7 +29,6 @@ from app.features.dead_letters.selection import (
     find_dead_letters,
     plan_redrive,
 )
-from app.features.dead_letters.writes import RedriveWrites
 from app.features.executions.queries import catch_up
 from app.node.services import Services
 from engine.core.clock import MINUTE_US, rfc3339
@@ -37,6 +36,7 @@ from engine.core.errors import Problem
 from engine.core.ids import redrive_id
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection, parse_redrive, redrive_document
+from engine.state.messages.redrives import CancelRedrive, StartRedrive
 
 router = ApiRouter(
     prefix="/api/v1",
@@ -139,7 +139,7 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     )
     if dry_run:
         return answer(_describe_redrive(redrive))
-    await services.gate.writer(RedriveWrites).start(redrive, actor=actor, request_id=key)
+    await services.gate.proposer.propose(StartRedrive(redrive=redrive), actor, key)
     return answer(_describe_redrive(_find_redrive(services, identity)), 202)
 
 
@@ -158,9 +158,7 @@ async def cancel_redrive(request: Request, identity: str, key: Key) -> Reply[Red
     """Cancel a redrive. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     _find_redrive(services, identity)
-    await services.gate.writer(RedriveWrites).cancel(
-        identity, actor=actor_of(request), request_id=key
-    )
+    await services.gate.proposer.propose(CancelRedrive(id=identity), actor_of(request), key)
     return answer(_describe_redrive(_find_redrive(services, identity)))
 
 

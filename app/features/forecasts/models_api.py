@@ -17,10 +17,10 @@ from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.forecasts.schemas import ForecastJob, ModelDetail, Models, Training, TrainingAsked
 from app.features.forecasts.schemas import ModelCard as ModelCardShape
-from app.features.forecasts.writes import ModelWrites
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Job
 from engine.model.model_card import ModelCard, ModelKind, Verdict
+from engine.state.messages.models import TrainModels
 from engine.state.view import View
 
 router = ApiRouter(prefix="/api/v1/models", needs="execution:read", tags=["models"])
@@ -116,11 +116,11 @@ async def train_models(request: Request, key: Key) -> Reply[TrainingAsked]:
     """
     services = services_of(request)
     ref = (await body.read_model(request, Training)).job
-    job = find_job(services, ref) if ref else None
-    requested_us = await services.gate.writer(ModelWrites).train(
-        job, actor=actor_of(request), request_id=key
+    job_id = find_job(services, ref).id if ref else ""
+    requested_us: int = await services.gate.proposer.propose(
+        TrainModels(job_id=job_id), actor_of(request), key
     )
-    return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
+    return answer({"job_id": job_id, "requested_at": rfc3339(requested_us)}, 202)
 
 
 def card_document(card: ModelCard, view: View) -> ModelCardShape:

@@ -14,11 +14,9 @@ from app.features.regions.sharing import (
     job_in,
     without_internal_fields,
 )
-from app.features.regions.writes import ConflictWrites
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
-from engine.core.ids import sub_request_id
 from engine.federation.merging import leaf_fields
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS
@@ -63,21 +61,9 @@ def _differences(now: Document, edit: Document) -> Iterator[DifferingField]:
             yield {"field": field, "present": current.get(path), "edit": edited.get(path)}
 
 
-async def resolve_conflict(
-    view: View, gate: Gate, conflict: Conflict, *, takes_edit: bool, actor: str, request_id: str
+async def apply_overruled_edit(
+    view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]
 ) -> None:
-    """Resolve a conflict in all regions, by keeping the document or applying the lost edit.
-
-    Raises:
-        ChronosError: the caller may not write the document, or the edit is no longer valid.
-    """
-    if takes_edit:
-        context = {"actor": actor, "request_id": sub_request_id(request_id, "edit")}
-        await _write(view, gate, conflict, context)
-    await gate.writer(ConflictWrites).decide(conflict.id, actor=actor, request_id=request_id)
-
-
-async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]) -> None:
     resource, body = view.replicated.document(conflict.thing), conflict.body
     kind, _, name = conflict.thing.split("/", 2)
     if body is None:

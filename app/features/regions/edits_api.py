@@ -13,7 +13,7 @@ from app.api.deps import Key, actor_of, confirm_read, node_services
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter
-from app.features.regions.conflicts import conflicts_of, resolve_conflict
+from app.features.regions.conflicts import apply_overruled_edit, conflicts_of
 from app.features.regions.edit_feed import DOCUMENTS_PER_REQUEST_MAX, documents_of, edits_after
 from app.features.regions.edits_schemas import (
     DecidedConflict,
@@ -25,6 +25,8 @@ from app.features.regions.edits_schemas import (
 )
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import sub_request_id
+from engine.state.messages.replicas import DecideConflict
 from engine.state.replicas import DECIDED, OPEN
 
 LIMIT_MAX: Final = 1_000
@@ -105,8 +107,10 @@ async def decide_conflict(request: Request, key: Key) -> Reply[DecidedConflict]:
     if take not in ("present", "edit"):
         hint = "present keeps the current document, and edit applies the overruled edit"
         raise InvalidDocument([Problem("take", 'must be "present" or "edit"', hint)])
-    options = {"actor": actor_of(request), "request_id": key}
-    await resolve_conflict(
-        services.view, services.gate, conflict, takes_edit=take == "edit", **options
+    if take == "edit":
+        context = {"actor": actor_of(request), "request_id": sub_request_id(key, "edit")}
+        await apply_overruled_edit(services.view, services.gate, conflict, context)
+    await services.gate.proposer.propose(
+        DecideConflict(conflict=conflict.id), actor_of(request), key
     )
     return answer({"conflict": name, "state": DECIDED})

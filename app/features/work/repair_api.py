@@ -22,7 +22,6 @@ from app.features.work.documents import (
 )
 from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.selection import requested_spans, with_downstream
-from app.features.work.writes import RepairWrites
 from app.node.services import Services
 from app.writes.policies import add_warning
 from app.writes.refused import forbidden
@@ -34,6 +33,7 @@ from engine.guard.need import Need, needs_on_job
 from engine.guard.policy.runs import describe_hold
 from engine.model.jobs.job import Job
 from engine.model.runs.repair import Action, Repair
+from engine.state.messages.repairs import CancelRepair, StartRepair
 from engine.state.view import View
 
 PREVIEWED_INPUTS_MAX: Final = 200
@@ -83,14 +83,14 @@ async def start_repair(
         note=body.note,
         by=str(actor),
     )
-    writes = services.gate.writer(RepairWrites)
     if dry_run or not repair.namespaces:
-        writes.check(repair, actor=actor)
+        services.gate.proposer.check(StartRepair(repair=repair), actor)
         document = await run_in_threadpool(_preview, node_services(request).view, repair, now_us)
     else:
-        await writes.start(
-            replace(repair, id=repair_id(key)), plan.known.values(), actor=actor, request_id=key
+        command = StartRepair(
+            repair=replace(repair, id=repair_id(key)), known=tuple(plan.known.values())
         )
+        await services.gate.proposer.propose(command, actor, key)
         document = _find(services, repair_id(key))
     document["plan"] = token
     document["left_out"] = [
@@ -124,9 +124,7 @@ async def cancel_repair(request: Request, identity: str, key: Key) -> Reply[sche
     """Cancel a repair. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     _find(services, identity)
-    await services.gate.writer(RepairWrites).cancel(
-        identity, actor=actor_of(request), request_id=key
-    )
+    await services.gate.proposer.propose(CancelRepair(id=identity), actor_of(request), key)
     return answer(_find(services, identity))
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from app.features.access.owner_monitor import OwnerMonitor
-from app.features.audit.writes import AuditWrites
 from app.features.notifications.rules import rules_of
 from app.features.notifications.sending import Undelivered
 from app.node.health import suspension_alarms
@@ -14,6 +13,7 @@ from engine.guard.caller import Caller
 from engine.guard.delegation import OWNED_KINDS
 from engine.model.kinds import KINDS, Spec
 from engine.scheduler.events import DueBatches, prepare_batches
+from engine.state.messages.audit import ErasePerson
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
@@ -328,7 +328,7 @@ async def test_erasing_an_owner_removes_the_name_and_keeps_the_suspension(teams)
     for team in ("alpha", "beta"):
         await teams.set_role("ann", None, team=team)
     await teams.ok("DELETE", "users/ann")
-    await teams.door.gate.writer(AuditWrites).erase("ann", actor="root", request_id="erase")
+    await teams.door.gate.proposer.propose(ErasePerson(name="ann"), "root", "erase")
     await teams.monitor.review()
     (reason,) = teams.view.suspensions().values()
     assert "ann" not in reason

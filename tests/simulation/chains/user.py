@@ -6,8 +6,8 @@ import asyncio
 
 from app.features.calendars.writes import CalendarWrites
 from app.features.work.schemas import RepairRequest
-from app.features.work.writes import RepairWrites
 from engine.core.clock import SECOND_US
+from engine.state.messages.repairs import CancelRepair
 from tests.simulation.chains.scenario import edited_calendar
 from tests.simulation.mixes.scenario import Document
 from tests.simulation.node import START
@@ -51,7 +51,7 @@ class ChainOwner(Operator):
 
     async def _cancel_repair(self) -> None:
         for repair in self._view().repairs()[-1:]:
-            await self._write(lambda gate: gate.writer(RepairWrites).cancel, repair.id)
+            await self._write(lambda gate: gate.proposer.propose, CancelRepair(id=repair.id))
 
     async def _edit_calendar(self) -> None:
         calendar = edited_calendar(self._rng, self._world.now_us)

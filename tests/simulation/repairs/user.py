@@ -12,12 +12,10 @@ from typing import Any
 from app.features.backfills.planning import plan_backfill
 from app.features.backfills.writes import BackfillWrites
 from app.features.dead_letters.selection import find_dead_letters, plan_redrive
-from app.features.dead_letters.writes import RedriveWrites
 from app.features.pauses.writes import PauseWrites
 from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import with_downstream
-from app.features.work.writes import RepairWrites
 from app.features.workflows.resume import ResumePlanner
 from app.writes.gate import Gate
 from app.writes.refused import known_job
@@ -28,6 +26,8 @@ from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
 from engine.model.runs.repair import Repair
 from engine.model.workflows.workflow_document import as_job
+from engine.state.messages.redrives import StartRedrive
+from engine.state.messages.repairs import StartRepair
 from tests.simulation.mixes.history import MemoryHistory
 from tests.simulation.mixes.scenario import HOST, Document
 from tests.simulation.mixes.user import User
@@ -169,7 +169,7 @@ class Operator(User):
             )
             if letters:
                 plan = plan_redrive(history, letters, blank, has_contexts=True)
-                await gate.writer(RedriveWrites).start(plan, actor=OPERATOR, request_id=key)
+                await gate.proposer.propose(StartRedrive(redrive=plan), OPERATOR, key)
 
         if self._ended_run(lambda run: run.has_failed and not self._is_workflow(run)):
             await self.ask(redrive)
@@ -224,9 +224,8 @@ class Operator(User):
             self._model.intents[identity] = Intent("mark" if request.mark_done else "repair")
             if plan.items:
                 await asyncio.sleep(self._world.hostile * self._rng.choice((0, 0, 1.5)))
-                await gate.writer(RepairWrites).start(
-                    repair, plan.known.values(), actor=OPERATOR, request_id=key
-                )
+                command = StartRepair(repair=repair, known=tuple(plan.known.values()))
+                await gate.proposer.propose(command, OPERATOR, key)
             return plan
 
         return (await self.ask(start))[1]
