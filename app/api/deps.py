@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import re
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
@@ -294,3 +295,19 @@ def check_zone(zone: str) -> None:
     except InvalidDocument as error:
         problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
         raise InvalidDocument(problems) from None
+
+
+def parse_choices(field: str, values: Iterable[str], valid: Sequence[str], noun: str) -> list[str]:
+    """Parse the values of a query parameter, each of which may be a list separated by commas.
+
+    Raises:
+        InvalidDocument: a name is not in `valid`. The message says that it "is not `noun`".
+    """
+    names = [name.strip() for text in values for name in text.split(",") if name.strip()]
+    problems = [
+        Problem(field, f"{name[:60]!r} is not {noun}", "one of " + ", ".join(valid))
+        for name in names
+        if name not in valid
+    ]
+    InvalidDocument.raise_if_any(problems)
+    return names

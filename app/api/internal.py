@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import hmac
-from typing import Annotated
+from typing import Annotated, TypeVar
 
+import msgspec
 from fastapi import APIRouter, Depends, Header
 from starlette.requests import Request
 
+from app.api.body import read_object
 from app.api.deps import node_services
-from app.api.problems import Refusal
+from app.api.problems import Refusal, invalid
 from app.api.routing import TypedRoute
 from app.node.peers import PEER_HEADER
 from engine.core.errors import Problem
+
+T = TypeVar("T")
 
 
 def confirm_peer(request: Request, x_chronos_peer: Annotated[str, Header()] = "") -> None:
@@ -39,3 +43,11 @@ def internal_router() -> APIRouter:
         include_in_schema=False,
         dependencies=[Depends(confirm_peer)],
     )
+
+
+async def read_message(request: Request, kind: type[T], field: str, hint: str) -> T:
+    """Decode the body that another node sent, or refuse it with the given field and hint."""
+    try:
+        return msgspec.convert(await read_object(request), kind)
+    except msgspec.ValidationError as error:
+        raise invalid(field, str(error), hint) from None

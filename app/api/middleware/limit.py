@@ -144,3 +144,11 @@ def _network(host: str) -> str:
     if address.ipv4_mapped is not None:
         return str(address.ipv4_mapped)
     return str(ipaddress.IPv6Address(int(address) >> 64 << 64)) + "/64"
+
+
+async def check_caller_limit(limits: Limits, caller: str) -> Response | None:
+    """Count a request whose caller a route has identified, and return its refusal, if any."""
+    if limits.caller is None:
+        return None
+    bucket, is_allowed = await limits.take(limits.caller, str(caller))
+    return None if is_allowed else rate_limited_response(limits.caller, bucket)

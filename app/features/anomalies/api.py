@@ -39,6 +39,7 @@ from app.api.deps import (
     confirm_read,
     instant,
     node_of,
+    parse_choices,
     services_of,
 )
 from app.api.envelope import errors, json_body
@@ -144,7 +145,7 @@ async def list_findings(
 ) -> Reply[Findings]:
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
-    states = _parse_states(state)
+    states = parse_choices("state", [state], [*FindingState], "an anomaly state") if state else None
     only = await find_job_id(services, job_id, namespace) if job_id else None
     selected = [
         finding
@@ -184,19 +185,6 @@ def _longest_first(finding: Finding) -> tuple[int | str, ...]:
 def _most_harmful_first(finding: Finding) -> tuple[int | str, ...]:
     is_resolved, *rest = _longest_first(finding)
     return is_resolved, HARMS.index(harm(finding)), *rest
-
-
-def _parse_states(text: str | None) -> set[str] | None:
-    if not text:
-        return None
-    valid = [state.value for state in FindingState]
-    names = {name.strip() for name in text.split(",") if name.strip()}
-    for name in names:
-        if name not in valid:
-            raise invalid(
-                "state", f"{name[:60]!r} is not an anomaly state", "one of " + ", ".join(valid)
-            )
-    return names
 
 
 def finding_document(finding: Finding, job: Job | None) -> FindingShape:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from msgspec import ValidationError, convert, to_builtins
+from msgspec import to_builtins
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import read_object
 from app.api.deps import node_of
-from app.api.internal import internal_router
-from app.api.problems import answer, invalid
+from app.api.internal import internal_router, read_message
+from app.api.problems import answer
 from app.features.chaos.faults import FaultOrder
 from app.features.chaos.wiring import fault_injector
 
@@ -19,13 +18,12 @@ router = internal_router()
 @router.post("/faults")
 async def faults(request: Request) -> Response:
     """Inject a fault on this node for a few seconds, as instructed by the leader."""
-    document = await read_object(request)
-    try:
-        order = convert(document, FaultOrder)
-    except ValidationError as error:
-        raise invalid(
-            "fault", str(error), "send a fault instruction in the format of this Chronos release"
-        ) from None
+    order = await read_message(
+        request,
+        FaultOrder,
+        "fault",
+        "send a fault instruction in the format of this Chronos release",
+    )
     node_of(request).get(fault_injector).apply_order(order)
     return answer({})
 

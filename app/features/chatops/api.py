@@ -19,7 +19,7 @@ from starlette.responses import JSONResponse, Response
 from app.api.body import accepts, body_of
 from app.api.deps import node_services, services_of
 from app.api.envelope import documents
-from app.api.middleware.limit import rate_limited_response
+from app.api.middleware.limit import check_caller_limit
 from app.api.problems import Refusal, from_chronos_error, invalid
 from app.auth.audit_events import AccessEvent
 from app.auth.chats import SignedMessage
@@ -131,11 +131,8 @@ async def _run_command(request: Request, message: ChatMessage, key: RequestId) -
         services.attempts.note(AccessEvent("chat", address=message.account, code="UNAUTHENTICATED"))
         return _unknown_user_reply(request, message.account)
     request.scope["chronos.actor"] = caller
-    limits = request.app.state.limits
-    if limits.caller is not None:
-        bucket, is_let_in = await limits.take(limits.caller, str(caller))
-        if not is_let_in:
-            return _error_reply(rate_limited_response(limits.caller, bucket))
+    if refusal := await check_caller_limit(request.app.state.limits, caller):
+        return _error_reply(refusal)
     return await _reply_or_error(
         run_chat_command(ChatContext(services_of(request), caller, key), message.typed)
     )

@@ -16,7 +16,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of, read_object
 from app.api.deps import node_services
-from app.api.internal import internal_router
+from app.api.internal import internal_router, read_message
 from app.api.problems import answer, invalid
 from engine.history.storage.transfer import RELEASED_SCHEMA
 
@@ -86,10 +86,7 @@ async def members(request: Request) -> Response:
     """Take one step of a change of members that another node was asked for."""
     from app.features.cluster.members import MemberChange, MemberChanges
 
-    try:
-        change = msgspec.convert(await read_object(request), MemberChange)
-    except msgspec.ValidationError as error:
-        raise invalid("body", str(error), "send a change of members") from None
+    change = await read_message(request, MemberChange, "body", "send a change of members")
     changes = node_services(request).context.get(MemberChanges)
     return answer(msgspec.to_builtins(await changes.step(change)))
 

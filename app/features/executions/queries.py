@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from starlette.concurrency import run_in_threadpool
 
+from app.api.deps import parse_choices
 from app.api.job_lookup import find_job_id
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import not_found
@@ -20,7 +21,6 @@ from app.features.executions.schemas import (
     Executions,
 )
 from engine.core.clock import SECOND_US
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Job
@@ -61,17 +61,7 @@ async def page_of_job(
 
 def parse_statuses(values: list[str] | None) -> list[str] | None:
     """Parse the `status` parameter, whose values may be lists separated by commas."""
-    if not values:
-        return None
-    names = [name.strip() for text in values for name in text.split(",") if name.strip()]
-    valid = [status.value for status in Status]
-    problems = [
-        Problem("status", f"{name[:60]!r} is not a valid run status", "one of " + ", ".join(valid))
-        for name in names
-        if name not in valid
-    ]
-    InvalidDocument.raise_if_any(problems)
-    return names or None
+    return parse_choices("status", values or (), [*Status], "a valid run status") or None
 
 
 async def page_of_runs(

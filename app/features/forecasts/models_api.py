@@ -9,11 +9,20 @@ from starlette.requests import Request
 
 from analytics.models.withdrawal import withdrawn_at
 from app.api import body
-from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, services_of
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    parse_choices,
+    services_of,
+)
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.paging import page_of
-from app.api.problems import Reply, answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.forecasts.schemas import ForecastJob, ModelDetail, Models, Training, TrainingAsked
 from app.features.forecasts.schemas import ModelCard as ModelCardShape
@@ -46,8 +55,8 @@ async def list_models(
 ) -> Reply[Models]:
     """List the latest model card for each kind and job, most recently trained first."""
     services = services_of(request)
-    kinds = _parse_choices("kind", kind, [member.value for member in ModelKind])
-    verdicts = _parse_choices("verdict", verdict, [member.value for member in Verdict])
+    kinds = parse_choices("kind", [kind or ""], [*ModelKind], "a valid kind")
+    verdicts = parse_choices("verdict", [verdict or ""], [*Verdict], "a valid verdict")
     job_id = find_job(services, job).id if job else None
     cards = [
         versions[0]
@@ -71,16 +80,6 @@ async def list_models(
         "training": training,
     }
     return fetched(request, data)
-
-
-def _parse_choices(field: str, text: str | None, valid: list[str]) -> set[str]:
-    names = {name.strip() for name in (text or "").split(",") if name.strip()}
-    for name in names:
-        if name not in valid:
-            raise invalid(
-                field, f"{name[:60]!r} is not a valid {field}", "one of " + ", ".join(valid)
-            )
-    return names
 
 
 @router.get("/{model_id}", responses=errors(404), dependencies=READS)

@@ -247,11 +247,7 @@ async def _read_check(request: Request) -> Asked:
 
 async def _find(request: Request, code: UUID) -> Job:
     services = services_of(request)
-    write_service = services.gate
-    job = write_service.writer(PingWrites).find(str(code))
-    if job is None:
-        await write_service.proposer.barrier()  # catch up, in case another node just created it
-        job = write_service.writer(PingWrites).find(str(code))
+    job = await services.gate.writer(PingWrites).find(str(code))
     # Knowing the UUID only permits pinging, so the job must also be visible to the caller.
     if job is None or job.namespace != NAMESPACE or services.view.job(job.id) is None:
         raise not_found("check", str(code), f"use the UUID of a check in the namespace {NAMESPACE}")

@@ -80,12 +80,7 @@ async def ping(
     meaning = parse_ping_signal(signal.strip("/").lower())
     if meaning is None or len(rid) > RUN_MAX:
         return PlainTextResponse("invalid url format", 400, _HEADERS)
-    writes = services.gate.writer(PingWrites)
-    job = writes.find(str(key))
-    if job is None:
-        # the job may be so new that only other nodes know it
-        await services.gate.proposer.barrier()
-        job = writes.find(str(key))
+    job = await services.gate.writer(PingWrites).find(str(key))
     if job is None:
         return PlainTextResponse("not found", 404, _HEADERS)
     await take_ping(request, job, meaning, rid, report=ping_report(metric, warning))

@@ -60,7 +60,14 @@ class PingWrites:
         self._by_key: dict[str, JobId] = {}
         """The heartbeat jobs in `_jobs`, by ping key. It is rebuilt only when a lookup fails."""
 
-    def find(self, key: str) -> Job | None:
+    async def find(self, key: str) -> Job | None:
+        """Return the job with a ping key, even if it was just created through another node."""
+        if job := self._find_locally(key):
+            return job
+        await self._proposer.barrier()
+        return self._find_locally(key)
+
+    def _find_locally(self, key: str) -> Job | None:
         """Return the heartbeat job that a ping key (a UUID) belongs to, or None."""
         job = self._lookup(key)
         if job is None and (jobs := self._view.jobs()) is not self._jobs:

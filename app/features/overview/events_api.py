@@ -10,7 +10,7 @@ from fastapi import Depends, Header, Query
 from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
-from app.api.deps import actor_of, node_services, services_of
+from app.api.deps import actor_of, node_services, parse_choices, services_of
 from app.api.envelope import documents, errors
 from app.api.middleware.timeouts import STALLED
 from app.api.problems import Refusal, Reply, answer, invalid
@@ -19,7 +19,7 @@ from app.auth.scoped.events import is_visible
 from app.features.overview.schemas import EventDocument, Events
 from app.node.event_stream import KINDS, EventPosition, LiveEvent, LiveHub
 from engine.core import limits
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import Problem
 from engine.guard.caller import access_of
 from engine.guard.visibility import visibility_of
 from engine.model.jobs.job import Document
@@ -56,14 +56,7 @@ def event_filter(
     ] = None,
 ) -> EventFilter:
     """Build a filter for the events that the caller may see and that match all parameters."""
-    names = [name.strip() for text in kind or [] for name in text.split(",") if name.strip()]
-    problems = [
-        Problem("kind", f"{name[:60]!r} is not a kind of event", "one of " + ", ".join(KINDS))
-        for name in names
-        if name not in KINDS
-    ]
-    InvalidDocument.raise_if_any(problems)
-    kinds = frozenset(names)
+    kinds = frozenset(parse_choices("kind", kind or (), KINDS, "a kind of event"))
     terms = (q or "").casefold().split()
 
     sight = visibility_of(access_of(actor_of(request)))

@@ -14,14 +14,13 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import confirm_read, instant, parse_tag_filters, services_of
+from app.api.deps import confirm_read, instant, parse_choices, parse_tag_filters, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Lane, Mark, Timeline
 from engine.core import limits
 from engine.core.clock import HOUR_US, rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.lanes import TimelineWindow
 from engine.model.jobs.job import Document, Job
@@ -111,7 +110,9 @@ async def timeline(
             "must be before until, and at most a year before it",
             "use a window of up to 366d",
         )
-    statuses = _statuses(status)
+    statuses = (
+        set(parse_choices("status", status or (), [*Status, PLANNED], "a run status")) or None
+    )
     window = TimelineWindow(
         since_us=since_us,
         until_us=until_us,
@@ -303,15 +304,3 @@ def _parse_grouping(text: str) -> str:
         f"{text[:60]!r} is not a way to group the timeline's rows",
         "use job, namespace or tag:<key>",
     )
-
-
-def _statuses(values: list[str] | None) -> set[str] | None:
-    names = [name.strip() for text in values or [] for name in text.split(",") if name.strip()]
-    valid = [*(status.value for status in Status), PLANNED]
-    problems = [
-        Problem("status", f"{name[:60]!r} is not a run status", "one of " + ", ".join(valid))
-        for name in names
-        if name not in valid
-    ]
-    InvalidDocument.raise_if_any(problems)
-    return set(names) or None

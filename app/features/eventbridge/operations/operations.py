@@ -13,7 +13,7 @@ from starlette.routing import Route
 
 from app.api.body import accepts, body_of, read_object
 from app.api.deps import actor_of, request_key, services_of
-from app.api.middleware.limit import rate_limited_response
+from app.api.middleware.limit import check_caller_limit
 from app.api.problems import answer_error
 from app.features.eventbridge.operations.shapes import Shape
 from app.features.eventbridge.operations.signatures import region_of, signer_of
@@ -87,7 +87,7 @@ def operation(
             try:
                 caller = await signer_of(request)
                 if caller is not actor_of(request) and (
-                    refusal := await _check_rate_limit(request, caller)
+                    refusal := await check_caller_limit(request.app.state.limits, caller)
                 ):
                     return _aws_error_response(refusal)
                 request.scope["chronos.actor"] = caller
@@ -104,18 +104,6 @@ def operation(
         return act
 
     return declare
-
-
-async def _check_rate_limit(request: Request, caller: Caller) -> Response | None:
-    """Return an error response if a caller identified by signature exceeds the rate limit.
-
-    Callers that were authenticated earlier have already been checked.
-    """
-    rates = request.app.state.limits
-    if rates.caller is None:
-        return None
-    bucket, is_let_in = await rates.take(rates.caller, str(caller))
-    return None if is_let_in else rate_limited_response(rates.caller, bucket)
 
 
 async def _read_parameters(request: Request) -> AwsDocument:
