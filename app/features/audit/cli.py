@@ -155,17 +155,12 @@ def export(
     with connected(context) as client:
         lines = export_lines(client, form, **filters)
         if file is None:
-            _copy(lines, sys.stdout.buffer)
+            sys.stdout.buffer.writelines(lines)
+            sys.stdout.buffer.flush()
             return
         partial = file.with_name(file.name + ".partial")
         with open_atomically(file, temporary=partial) as target:
-            _copy(lines, target)
-
-
-def _copy(lines: Iterable[bytes], target: Any) -> None:
-    for line in lines:
-        target.write(line)
-    target.flush()
+            target.writelines(lines)
 
 
 @app.command()

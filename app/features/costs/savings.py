@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from analytics.cost.ledger import Ledger, total_of
+from analytics.cost.ledger import Ledger
 from analytics.cost.money import in_dollars, rounding_unit
 from analytics.cost.prices import memory_of, price_versions, with_memory
 from analytics.cost.savings import (
@@ -44,10 +43,7 @@ RUNS_MAX: Final = 2_000
 def recommend_savings(source: CostSource, now: Instant) -> Savings:
     """Return recommendations, sorted by what they would have saved in the last 28 days."""
     past = costs_between(source, now - COST_LOOKBACK_US, now, "UTC")
-    by_job: dict[JobId, list[CostSums]] = defaultdict(list)
-    for (job_id, _), sums in past.jobs.items():
-        by_job[job_id].append(sums)
-    costs = {job_id: total_of(parts) for job_id, parts in by_job.items()}
+    costs = past.sums_by(lambda version: version.job_id)
     always_failing = always_failing_savings(_outcomes(source, now), costs)
     excluded = {saving.job_id for saving in always_failing}
     candidates = [

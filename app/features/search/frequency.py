@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from engine.core.clock import DAY_S, HOUR_S, SECOND_US
+from engine.core.clock import DAY_S, FOREVER_US, HOUR_S, SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of
@@ -53,14 +53,9 @@ def frequency_of(timing: Timing) -> Frequency:
 
     For example, `0 9-17 * * *` counts as hourly.
     """
-    fires: list[Instant] = []
     try:
         schedule = schedule_of(timing._replace(starts_us=None, ends_us=None))
-        while len(fires) < SAMPLED_FIRES:
-            fire_us = schedule.next_after(fires[-1] if fires else MONDAY_US - 1)
-            if fire_us is None:
-                break
-            fires.append(fire_us)
+        fires = schedule.between(MONDAY_US - 1, FOREVER_US, SAMPLED_FIRES)
         zone = find_zone(timing.timezone)
     except InvalidDocument:
         return Frequency(0, is_nightly=False)

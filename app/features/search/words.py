@@ -98,9 +98,5 @@ def _word_score(word: str, text: str) -> float:
 
 
 def _is_subsequence(word: str, text: str) -> bool:
-    offset = -1
-    for letter in word:
-        offset = text.find(letter, offset + 1)
-        if offset < 0:
-            return False
-    return True
+    remaining = iter(text)
+    return all(letter in remaining for letter in word)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final
 
 import orjson
@@ -30,7 +31,7 @@ class SubscriptionWrites:
         self._batcher = RequestBatcher(self._propose)
         self._edition = -1
         self._by_namespace: dict[str, tuple[str, ...]] = {}
-        self._subscribed_types: dict[str, tuple[str, ...]] = {}
+        self._subscribed_namespaces = lru_cache(CACHED_TYPES_MAX)(self._find_namespaces)
 
     async def publish(
         self, events: Sequence[Event], *, actor: str, namespace: str | None = None
@@ -96,22 +97,14 @@ class SubscriptionWrites:
         for subscription in self._view.resources("subscription"):
             types[subscription.namespace].update(subscription.body["event_types"])
         self._by_namespace = {name: tuple(sorted(patterns)) for name, patterns in types.items()}
-        self._subscribed_types.clear()
+        self._subscribed_namespaces.cache_clear()
         self._edition = edition
 
-    def _subscribed_namespaces(self, type_: str) -> tuple[str, ...]:
+    def _find_namespaces(self, type_: str) -> tuple[str, ...]:
         """Return the namespaces that have a subscription to an event type."""
-        namespaces = self._subscribed_types.get(type_)
-        if namespaces is None:
-            if len(self._subscribed_types) >= CACHED_TYPES_MAX:
-                self._subscribed_types.clear()
-            matching = (
-                name
-                for name, types in self._by_namespace.items()
-                if matches_event_type(type_, types)
-            )
-            namespaces = self._subscribed_types[type_] = tuple(matching)
-        return namespaces
+        return tuple(
+            name for name, types in self._by_namespace.items() if matches_event_type(type_, types)
+        )
 
     async def _propose(self, requests: list[list[PublishedEvent]]) -> list[None]:
         """Write the events of several callers to the Raft log, in as few entries as fit."""

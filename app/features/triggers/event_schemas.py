@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import lru_cache, partial
 from typing import Any, Final
 
 from engine.model.events.event import Event, matches_event_type
@@ -38,7 +40,7 @@ class _SchemaIndex:
 
     def __init__(self, view: View, edition: int):
         self.edition = edition
-        self._all = [
+        schemas = [
             (
                 schema.name,
                 tuple(schema.body["event_types"]),
@@ -46,20 +48,13 @@ class _SchemaIndex:
             )
             for schema in view.resources("schema")
         ]
-        self._by_type: dict[str, tuple[tuple[str, Any], ...]] = {}
+        self.for_type = lru_cache(CACHED_TYPES_MAX)(partial(_validators_for, schemas))
 
-    def for_type(self, type_: str) -> tuple[tuple[str, Any], ...]:
-        """Return (name, validator) for each schema that applies to an event type."""
-        if not self._all:
-            return ()
-        validators = self._by_type.get(type_)
-        if validators is None:
-            if len(self._by_type) >= CACHED_TYPES_MAX:
-                self._by_type.clear()
-            validators = tuple(
-                (name, validator)
-                for name, types, validator in self._all
-                if matches_event_type(type_, types)
-            )
-            self._by_type[type_] = validators
-        return validators
+
+def _validators_for(
+    schemas: Sequence[tuple[str, tuple[str, ...], Any]], type_: str
+) -> list[tuple[str, Any]]:
+    """Return (name, validator) for each schema that applies to an event type."""
+    return [
+        (name, validator) for name, types, validator in schemas if matches_event_type(type_, types)
+    ]

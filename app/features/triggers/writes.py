@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from fnmatch import fnmatchcase
-from functools import cache
+from functools import cache, lru_cache, partial
 from itertools import chain, repeat, starmap
 from typing import Any, Final, NamedTuple
 
@@ -95,18 +95,12 @@ class _Listeners:
         self.edition = edition
         self.noted: dict[str, Instant] = {}
         """When an ignored event was last recorded for each trigger."""
-        self._all = tuple(_listeners(view))
-        self._by_type: dict[str, tuple[_Listener, ...]] = {}
+        self.for_type = lru_cache(CACHED_TYPES_MAX)(partial(_listening_to, [*_listeners(view)]))
 
-    def for_type(self, type_: str) -> tuple[_Listener, ...]:
-        """Return the triggers that listen to an event type."""
-        listeners = self._by_type.get(type_)
-        if listeners is None:
-            if len(self._by_type) >= CACHED_TYPES_MAX:
-                self._by_type.clear()
-            listeners = tuple(listener for listener in self._all if _listens(listener.spec, type_))
-            self._by_type[type_] = listeners
-        return listeners
+
+def _listening_to(listeners: Sequence[_Listener], type_: str) -> list[_Listener]:
+    """Return the triggers that listen to an event type."""
+    return [listener for listener in listeners if _listens(listener.spec, type_)]
 
 
 def _listeners(view: View) -> Iterator[_Listener]:

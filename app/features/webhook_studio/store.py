@@ -11,7 +11,7 @@ import sqlite3
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import closing, contextmanager
+from contextlib import closing
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import Final, NamedTuple
@@ -275,7 +275,8 @@ class CaptureStore:
             at_us = max(at_us + 1, self._clock.now_us())
             stamped.append(structs.replace(capture, at_us=at_us, size=len(capture.body)))
         try:
-            with _transaction(db):
+            db.execute("BEGIN IMMEDIATE")
+            with db:  # commits, or rolls back after an error
                 db.executemany(
                     _INSERT,
                     (
@@ -356,14 +357,3 @@ class CaptureStore:
         if cut_us:
             db.execute("DELETE FROM captures WHERE bin = ? AND at_us <= ?", (bin_, cut_us))
         return total
-
-
-@contextmanager
-def _transaction(db: sqlite3.Connection) -> Iterator[None]:
-    db.execute("BEGIN IMMEDIATE")
-    try:
-        yield
-        db.execute("COMMIT")
-    except BaseException:
-        db.rollback()
-        raise
