@@ -119,6 +119,14 @@ def _with_both_names(fields: dict[str, Any], names: dict[str, str]) -> dict[str,
     return {name: value for key, value in fields.items() for name in pairs.get(key, (key,))}
 
 
+class JobIdentity(ResponseModel):
+    """The first fields of a response about one job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+
+
 class Detail(ResponseModel):
     """One validation error: the field, what is wrong with it, and how to fix it."""
 

@@ -72,17 +72,6 @@ FROM later
 """
 
 
-class ImportedSpan(NamedTuple):
-    """A job with imported runs, and the fire times of the first and the last of them."""
-
-    job_id: JobId
-    namespace: str
-    name: str
-    label: str
-    first_us: Instant
-    last_us: Instant
-
-
 class RunCounts(NamedTuple):
     """Counts of a job's analyzed runs, and the fire times of its first and last success, or 0."""
 
@@ -127,9 +116,13 @@ class RunReader(SegmentReader):
             f"scheduled_time BETWEEN make_timestamp({since_us}) AND make_timestamp({until_us})"
         )
 
-    def imports(self) -> list[ImportedSpan]:
-        """Return the jobs that have imported runs for the detectors to examine."""
-        return [ImportedSpan(*row) for row in self._fetch(_IMPORTS)]
+    def imports(self) -> list[tuple[JobId, str, str, str, Instant, Instant]]:
+        """Return the jobs that have imported runs for the detectors to examine.
+
+        Each row has the job's ID, namespace and name, the import's label, and the times of the
+        first and last run.
+        """
+        return self._fetch(_IMPORTS)
 
     def page(
         self, job: JobId, after_us: Instant, before: int, most: int

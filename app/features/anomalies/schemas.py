@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 
 from analytics.feedback import AnomalyType, Harm
-from app.api.envelope import ApiModel, ResponseModel
+from app.api.envelope import ApiModel, JobIdentity, ResponseModel
 
 Signal = Literal["duration", "failures", "cadence", "mixed", "metric"]
 FeedbackName = Literal["false_positive", "expected"]
@@ -164,15 +164,12 @@ class Verdict(ResponseModel):
     """A summary of the verdict."""
 
 
-class Anomalies(ResponseModel):
+class Anomalies(JobIdentity):
     """A job's latest runs, as scored by an anomaly detector.
 
     A `score` of 1 is the edge of the expected range.
     """
 
-    job_id: str
-    job_name: str
-    namespace: str
     imported: bool
     timezone: NotRequired[Annotated[str, Field(default="")]]
     """The job's time zone. Empty for an imported job."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NotRequired
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import JobIdentity, ResponseModel, renamed
 
 
 class CapacityPoint(ResponseModel):
@@ -22,12 +22,9 @@ class CapacityPoint(ResponseModel):
     high: float
 
 
-class CapacityJob(ResponseModel):
+class CapacityJob(JobIdentity):
     """The runs of one job that are due in one hour of a capacity plan."""
 
-    job_id: str
-    job_name: str
-    namespace: str
     runs: int
     busy_minutes: float
     """Expected total duration of these runs, in minutes."""

@@ -31,20 +31,17 @@ class CalendarRequest(ResponseModel):
     """
 
 
-_ClosedDayFrom = TypedDict("_ClosedDayFrom", {"from": str})
+_ClosedFrom = TypedDict("_ClosedFrom", {"from": str})
 
 
-class ClosedDay(ResponseModel, _ClosedDayFrom):
+class ClosedDay(ResponseModel, _ClosedFrom):
     """A labeled range of closed days in a calendar, including the first and last day."""
 
     to: str
     label: str
 
 
-_ClosedSpanFrom = TypedDict("_ClosedSpanFrom", {"from": str})
-
-
-class ClosedSpan(ResponseModel, _ClosedSpanFrom):
+class ClosedSpan(ResponseModel, _ClosedFrom):
     """A closed time range in a calendar. The start is inclusive and the end is exclusive."""
 
     until: str

@@ -143,17 +143,7 @@ def _timeline(services: Services, experiment: Resource) -> ExperimentTimeline:
         "since": rfc3339(since if trial.begun_us else None),
         "until": rfc3339(until if trial.begun_us else None),
         "step_seconds": step_us / SECOND_US,
-        "points": [
-            {
-                "time": rfc3339(point.at_us),
-                "runs": point.runs,
-                "failed": point.failed,
-                "missed": point.missed,
-                "skipped": point.skipped,
-                "late_ms": point.late_us / 1000,
-            }
-            for point in points
-        ],
+        "points": points,
         "faults": [
             {
                 "since": rfc3339(trial.begun_us),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -22,19 +22,11 @@ from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.schedule import Every, Schedule
 
+if TYPE_CHECKING:
+    from app.features.chaos.schemas import TrialPoint
+
 EXCLUDED: Final = [Reason.PAUSE.value, Reason.POLICY.value, Reason.OTHER_REGION.value]
 """The reasons of deliberate skips. Every other skip counts against an experiment."""
-
-
-class RunCountPoint(NamedTuple):
-    """Counts of the runs due in one interval from `at_us`. `late_us` is their highest lateness."""
-
-    at_us: Instant
-    runs: int
-    failed: int
-    missed: int
-    skipped: int
-    late_us: int
 
 
 class OpenRun(NamedTuple):
@@ -176,10 +168,19 @@ class DueRuns:
             and not (job.id in changed or job.spec.calendar in calendars or job.spec.runs_elsewhere)
         )
 
-    def points(self, step_us: int) -> list[RunCountPoint]:
+    def points(self, step_us: int) -> list[TrialPoint]:
         """Return a time series of finished run counts, omitting intervals without runs."""
         parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
         parameters |= {"excluded": EXCLUDED, "step": step_us}
+        rows = fetch_all(self._history, sql("trial_points"), parameters)
         return [
-            RunCountPoint(*row) for row in fetch_all(self._history, sql("trial_points"), parameters)
+            {
+                "time": rfc3339(at_us),
+                "runs": runs,
+                "failed": failed,
+                "missed": missed,
+                "skipped": skipped,
+                "late_ms": late_us / 1000,
+            }
+            for at_us, runs, failed, missed, skipped, late_us in rows
         ]

@@ -6,7 +6,7 @@ from typing import Annotated, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ResponseModel, renamed
+from app.api.envelope import JobIdentity, ResponseModel, renamed
 
 
 class CostSpan(ResponseModel):
@@ -89,12 +89,9 @@ class ExecutionCost(ResponseModel):
     breakdown: CostBreakdown
 
 
-class JobCost(CostSpan):
+class JobCost(CostSpan, JobIdentity):
     """The cost of one job in a period."""
 
-    job_id: str
-    job_name: str
-    namespace: str
     total_cost: float
     execution_count: int
     avg_cost_per_execution: float
@@ -115,12 +112,9 @@ class CostCause(ResponseModel):
 
 
 @renamed(words="summary")
-class CostReason(ResponseModel):
+class CostReason(JobIdentity):
     """One job's contribution to a change in total cost, broken down into causes."""
 
-    job_id: str
-    job_name: str
-    namespace: str
     previous_cost: float
     cost: float
     change: float

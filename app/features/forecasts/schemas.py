@@ -6,15 +6,11 @@ from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ApiModel, ResponseModel
+from app.api.envelope import ApiModel, JobIdentity, ResponseModel
 
 
-class ForecastJob(ResponseModel):
+class ForecastJob(JobIdentity):
     """A job that a forecast refers to. The names are empty if the job no longer exists."""
-
-    job_id: str
-    job_name: str
-    namespace: str
 
 
 class ModelCard(ResponseModel):
@@ -91,12 +87,9 @@ class LoadForecast(ResponseModel):
     measures: list[Load]
 
 
-class JobForecast(ResponseModel):
+class JobForecast(JobIdentity):
     """The forecast load and run durations of one job."""
 
-    job_id: str
-    job_name: str
-    namespace: str
     enabled: bool
     timezone: str
     horizon: str

@@ -7,16 +7,13 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from app.api.envelope import ResponseModel
+from app.api.envelope import JobIdentity, ResponseModel
 from engine.model.jobs.health import HealthName
 
 
-class FailingJob(ResponseModel):
+class FailingJob(JobIdentity):
     """A job whose health is failing or missed. For the latter, the fields describe missed runs."""
 
-    job_id: str
-    job_name: str
-    namespace: str
     status: Literal["failing"]
     health: NotRequired[HealthName]
     count: int

@@ -11,14 +11,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final
+
+from app.features.search.schemas import ResultKind
+from app.features.templates.marketplace import BUILT_IN
 
 PAGES: Final = Path(__file__).resolve().parents[3] / "pages"
 
 
 @dataclass(frozen=True, slots=True)
-class PaletteDestination:
-    """A console page or action that the command palette can open.
+class LibraryEntry:
+    """A searchable page, action, template or manual section.
 
     Attributes:
         title: the displayed title, which ranks highest in searches.
@@ -27,29 +30,31 @@ class PaletteDestination:
         params: the URL's query parameters.
         keywords: additional search terms.
         needs: the permission required to see anything on the page.
+        namespace: the namespace to which the caller must have access.
     """
 
-    kind: Literal["page", "action"]
+    kind: ResultKind
     title: str
     detail: str
     page: str
     params: dict[str, str] = field(default_factory=dict)
     keywords: str = ""
     needs: str = ""
+    namespace: str = BUILT_IN
 
 
 ACTIONS: Final = (
-    PaletteDestination(
+    LibraryEntry(
         "action", "New job", "Open the job editor", "editor", keywords="create add schedule"
     ),
-    PaletteDestination(
+    LibraryEntry(
         "action",
         "Open an exported replay",
         "Step through a replay file",
         "replay",
         keywords="session",
     ),
-    PaletteDestination(
+    LibraryEntry(
         "action",
         "New connection",
         "Store a server's address and credentials",
@@ -62,12 +67,12 @@ ACTIONS: Final = (
 
 
 @cache
-def palette_destinations(folder: Path = PAGES) -> tuple[PaletteDestination, ...]:
+def palette_destinations(folder: Path = PAGES) -> tuple[LibraryEntry, ...]:
     """Return the command palette's actions that need no job, and all pages in the menu."""
     return (*ACTIONS, *sorted(_pages(folder), key=lambda destination: destination.title))
 
 
-def _pages(folder: Path) -> Iterator[PaletteDestination]:
+def _pages(folder: Path) -> Iterator[LibraryEntry]:
     for file in folder.rglob("*.py"):
         module = ast.parse(file.read_text(encoding="utf-8"))
         for node in module.body:
@@ -81,7 +86,7 @@ def _pages(folder: Path) -> Iterator[PaletteDestination]:
                     yield destination
 
 
-def _page(path: str, docstring: str, call: ast.Call) -> PaletteDestination | None:
+def _page(path: str, docstring: str, call: ast.Call) -> LibraryEntry | None:
     named = {
         keyword.arg: keyword.value.value
         for keyword in call.keywords
@@ -94,4 +99,4 @@ def _page(path: str, docstring: str, call: ast.Call) -> PaletteDestination | Non
     detail = docstring.partition("\n")[0].removeprefix(f"{title}: ")
     detail = detail[:1].upper() + detail[1:]
     keywords, needs = (str(named.get(name, "")) for name in ("keywords", "needs"))
-    return PaletteDestination("page", title, detail, path, keywords=keywords, needs=needs)
+    return LibraryEntry("page", title, detail, path, keywords=keywords, needs=needs)

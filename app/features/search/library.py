@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from threading import Lock
-from typing import Final, NamedTuple
+from typing import Final
 
-from app.features.search.destinations import PaletteDestination, palette_destinations
+from app.features.search.destinations import LibraryEntry, palette_destinations
 from app.features.search.embeddings import EmbeddingStore
 from app.features.search.index import TextIndex
 from app.features.search.manual import Section, sections
-from app.features.search.schemas import ResultKind
 from app.features.templates.marketplace import BUILT_IN, CatalogEntry, catalogue
 from engine.model.templates.template import PublishedTemplate
 from engine.state.view import View
@@ -23,21 +22,6 @@ REFERENCE_WEIGHT: Final = 0.8
 """The weight of the reference chapter, which mentions every topic but explains few."""
 
 
-class LibraryEntry(NamedTuple):
-    """A searchable page, action, template or manual section.
-
-    A caller must have the permission `needs` and access to `namespace` to see it.
-    """
-
-    kind: ResultKind
-    title: str
-    detail: str
-    page: str
-    params: dict[str, str]
-    needs: str = ""
-    namespace: str = BUILT_IN
-
-
 class LibraryIndex:
     """All searchable pages, actions, templates and manual sections, with their text index."""
 
@@ -45,9 +29,7 @@ class LibraryIndex:
         self.texts = TextIndex(meanings)
         self.entries: list[LibraryEntry] = []
         for destination in palette_destinations():
-            self._add(
-                _entry_for_destination(destination), f"{destination.detail} {destination.keywords}"
-            )
+            self._add(destination, f"{destination.detail} {destination.keywords}")
         for shelf in catalogue(published):
             newest = shelf.newest
             tags = " ".join(newest.tags)
@@ -98,17 +80,6 @@ class Library:
             if former is not None:
                 former[1].texts.close()
             return shelves
-
-
-def _entry_for_destination(destination: PaletteDestination) -> LibraryEntry:
-    return LibraryEntry(
-        destination.kind,
-        destination.title,
-        destination.detail,
-        destination.page,
-        destination.params,
-        destination.needs,
-    )
 
 
 def _entry_for_template(shelf: CatalogEntry) -> LibraryEntry:

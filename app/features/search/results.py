@@ -15,11 +15,12 @@ import numpy as np
 
 from analytics.anomaly_detection import describe_detector as finding_words
 from app.features.search import schemas
+from app.features.search.destinations import LibraryEntry
 from app.features.search.embeddings import Floats
 from app.features.search.filters import SearchQuery
 from app.features.search.index import Flags, top_indexes
 from app.features.search.jobs import DYNAMIC_FILTERS, JobTable
-from app.features.search.library import LibraryEntry, LibraryIndex
+from app.features.search.library import LibraryIndex
 from app.features.search.words import STOP_WORDS, WHOLE, query_words, score, significant_words
 from app.features.templates.marketplace import BUILT_IN
 from engine.core.clock import from_datetime

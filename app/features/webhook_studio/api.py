@@ -200,8 +200,7 @@ async def turn_capture(
         job=job,
         sender=str(request_bin.body.get("webhook", "")),
     )
-    text, document, left_out = CAPTURE_CONVERTERS[form](captured, aim)
-    return fetched(request, {"text": text, "document": document, "left_out": list(left_out)})
+    return fetched(request, CAPTURE_CONVERTERS[form](captured, aim))
 
 
 @router.post(

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from analytics.advice.signatures import senders_of
 from app.features.webhook_studio.capture import SIGNATURE_HEADERS, Capture, text_of
 from app.features.webhook_studio.resend import CONNECTION_HEADERS
+from app.features.webhook_studio.schemas import TurnedCapture
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, is_sensitive
@@ -28,17 +29,6 @@ _TIMESTAMPED_SIGNATURE_HEADERS: Final = frozenset(
 SECRET: Final = "WEBHOOK_SECRET"  # the name of an environment variable
 
 
-class ConvertedCapture(NamedTuple):
-    """A captured request converted to a job, trigger, test or curl command.
-
-    It has the text, the document if there is one, and the secret headers that were omitted.
-    """
-
-    text: str
-    document: dict[str, Any] | None = None
-    left_out: tuple[str, ...] = ()
-
-
 class ConversionOptions(NamedTuple):
     """Options for converting a captured request: name, namespace, URL, job to start, sender."""
 
@@ -49,7 +39,7 @@ class ConversionOptions(NamedTuple):
     sender: str
 
 
-def as_job(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
+def as_job(capture: Capture, aim: ConversionOptions) -> TurnedCapture:
     """Convert a captured request into a job that sends the same request.
 
     Raises:
@@ -75,10 +65,10 @@ def as_job(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
             "body": body,
         },
     }
-    return ConvertedCapture(write_yaml(document), document, left_out)
+    return {"text": write_yaml(document), "document": document, "left_out": left_out}
 
 
-def as_trigger(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
+def as_trigger(capture: Capture, aim: ConversionOptions) -> TurnedCapture:
     """Convert a captured request into a trigger that starts a job on events of its type.
 
     The trigger's secret is a placeholder for the sender's signing secret.
@@ -98,10 +88,10 @@ def as_trigger(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
         "secret": HIDDEN,
         **({"event_types": [kind]} if kind else {}),
     }
-    return ConvertedCapture(write_yaml(document), document)
+    return {"text": write_yaml(document), "document": document, "left_out": []}
 
 
-def as_curl(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
+def as_curl(capture: Capture, aim: ConversionOptions) -> TurnedCapture:
     """Convert a captured request into a curl command. A binary body is read from body.bin."""
     headers, left_out = _exported_headers(capture)
     arguments = ["curl", "-i", "-X", capture.method]
@@ -110,10 +100,14 @@ def as_curl(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
     if capture.body:
         body = text_of(capture.body)
         arguments += ["--data-binary", "@body.bin"] if body is None else ["--data-raw", body]
-    return ConvertedCapture(shlex.join([*arguments, aim.url]) + "\n", None, left_out)
+    return {
+        "text": shlex.join([*arguments, aim.url]) + "\n",
+        "document": None,
+        "left_out": left_out,
+    }
 
 
-def as_pytest(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
+def as_pytest(capture: Capture, aim: ConversionOptions) -> TurnedCapture:
     """Convert a captured request into a pytest test that resends it and expects success.
 
     If the request was signed, the test signs it again.
@@ -145,7 +139,7 @@ def as_pytest(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
         f"    answer = httpx.request({capture.method!r}, URL, headers=headers, content=BODY)",
         "    assert answer.is_success, answer.text",
     ]
-    return ConvertedCapture("\n".join(lines) + "\n", None, left_out)
+    return {"text": "\n".join(lines) + "\n", "document": None, "left_out": left_out}
 
 
 def _signature_function(scheme: Scheme, capture: Capture) -> list[str]:
@@ -182,7 +176,7 @@ def _signature_function(scheme: Scheme, capture: Capture) -> list[str]:
 
 def _exported_headers(
     capture: Capture, *, signatures: bool = True
-) -> tuple[list[tuple[str, str]], tuple[str, ...]]:
+) -> tuple[list[tuple[str, str]], list[str]]:
     """Return the headers to export, and the names of those omitted because they are secret.
 
     Connection headers are dropped. So are timestamped signatures, which expire within minutes.
@@ -200,10 +194,10 @@ def _exported_headers(
             left_out.append(name)
         else:
             headers.append((name, text))
-    return headers, tuple(left_out)
+    return headers, left_out
 
 
-CAPTURE_CONVERTERS: Final[dict[str, Callable[[Capture, ConversionOptions], ConvertedCapture]]] = {
+CAPTURE_CONVERTERS: Final[dict[str, Callable[[Capture, ConversionOptions], TurnedCapture]]] = {
     "job": as_job,
     "trigger": as_trigger,
     "curl": as_curl,

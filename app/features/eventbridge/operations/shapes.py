@@ -80,11 +80,16 @@ class Target(Shape):
     kinesis_parameters: dict[str, str] = {}
 
 
-class Schedule(Idempotent):
-    """Request of `CreateSchedule` and `UpdateSchedule`."""
+class OneSchedule(Idempotent):
+    """Request of `GetSchedule` and `DeleteSchedule`."""
 
     name: Name
     group_name: Name = "default"
+
+
+class Schedule(OneSchedule):
+    """Request of `CreateSchedule` and `UpdateSchedule`."""
+
     schedule_expression: Annotated[str, Field(max_length=256)]
     schedule_expression_timezone: str = "UTC"
     start_date: float | None = None
@@ -94,13 +99,6 @@ class Schedule(Idempotent):
     target: Target
     flexible_time_window: FlexibleTimeWindow
     action_after_completion: Literal["NONE", "DELETE"] = "NONE"
-
-
-class OneSchedule(Idempotent):
-    """Request of `GetSchedule` and `DeleteSchedule`."""
-
-    name: Name
-    group_name: Name = "default"
 
 
 class Page(Shape):
