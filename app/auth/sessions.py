@@ -39,14 +39,9 @@ class Sessions:
     """Issues session tokens, and decodes the tokens that callers present."""
 
     def __init__(self, keyring: Keyring, clock: Clock):
-        self._keyring = keyring
+        self.keyring = keyring
         self._clock = clock
         self._unread: list[str] = []
-
-    @property
-    def keyring(self) -> Keyring:
-        """The keyring that encrypts session tokens."""
-        return self._keyring
 
     async def begin(self, user: str, groups: Collection[str] = (), secret: str = "") -> str:
         """Start a session and return its token.
@@ -59,13 +54,13 @@ class Sessions:
         Raises:
             NotReady: the encryption key could not be distributed to enough nodes.
         """
-        await self._keyring.ready()
+        await self.keyring.ready()
         now = self._clock.now_us()
         session = Session(
             user, now, now + SESSION_LIFETIME_US, tuple(groups), password_proof(secret)
         )
         text = orjson.dumps(tuple(session)).decode()
-        return PREFIX + self._keyring.seal(text, _LABEL, for_urls=True)
+        return PREFIX + self.keyring.seal(text, _LABEL, for_urls=True)
 
     def unread(self) -> list[str]:
         """Return and clear the last session token whose encryption key this node lacks.
@@ -80,13 +75,11 @@ class Sessions:
         if not text.startswith(PREFIX):
             return None
         sealed = text.removeprefix(PREFIX)
-        if self._keyring.is_missing_key([sealed]):
+        if self.keyring.is_missing_key([sealed]):
             self._unread = [sealed]
             return None
         try:
-            user, began, ends, groups, proof = orjson.loads(
-                self._keyring.open_token(sealed, _LABEL)
-            )
+            user, began, ends, groups, proof = orjson.loads(self.keyring.open_token(sealed, _LABEL))
         except (KeyringError, ValueError):
             return None
         session = Session(user, began, ends, tuple(groups), proof)

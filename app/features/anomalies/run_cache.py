@@ -97,7 +97,8 @@ class RunCache:
     def __init__(self, export_dir: Path, runs_per_job: int):
         self._export_dir = export_dir
         self._runs_per_job = runs_per_job
-        self._index = 0
+        self.index = 0
+        """The log index up to which the export has been read."""
         self._since_us = 0
         self._clear()
 
@@ -113,7 +114,7 @@ class RunCache:
 
     def update(self, now_us: Instant) -> list[JobId]:
         """Read the runs that were exported since the last update, and return their jobs."""
-        previous, since_us = self._index, now_us - LOOKBACK_US
+        previous, since_us = self.index, now_us - LOOKBACK_US
         index = export_progress(self._export_dir)[0]
         # Setting the cluster's time back rewinds the export, and retention removes old rows.
         is_rewound = index < previous or since_us < self._since_us
@@ -125,22 +126,17 @@ class RunCache:
             else:
                 self._clear()
                 reader.limit_to(0, index)
-            self._index, self._since_us = index, since_us
+            self.index, self._since_us = index, since_us
             self._add(reader)
             reader.limit_to(previous, index)
             return reader.jobs_with_runs_after(previous)[0]
-
-    @property
-    def index(self) -> int:
-        """The last log entry that was read."""
-        return self._index
 
     def histories(self, jobs: Sequence[JobId]) -> dict[JobId, JobHistory]:
         """Return the latest runs of some jobs, reading those that are not cached."""
         histories = {job: self._jobs.pop(job) for job in jobs if job in self._jobs}
         if missing := [job for job in jobs if job not in histories]:
             with RunReader(self._export_dir) as reader:
-                reader.limit_to(0, self._index)
+                reader.limit_to(0, self.index)
                 table = reader.runs(missing, self._runs_per_job, scheduled_only=False)
                 for job, records in _by_job(table, missing):
                     histories[job] = JobHistory(records.copy())
@@ -153,7 +149,7 @@ class RunCache:
     def hourly_values(self, jobs: Sequence[JobId], most: int) -> dict[JobId, Runs]:
         """Read one value for each of the latest `most` hours in which each of these jobs ran."""
         with RunReader(self._export_dir) as reader:
-            reader.limit_to(0, self._index)
+            reader.limit_to(0, self.index)
             table = reader.job_hours(jobs, most, scheduled_only=False)
         return runs_by_job(table, jobs)
 
@@ -162,7 +158,7 @@ class RunCache:
         if not (jobs := [job for job in jobs if job in self._with_metrics]):
             return {}
         with RunReader(self._export_dir) as reader:
-            reader.limit_to(0, self._index)
+            reader.limit_to(0, self.index)
             return metric_series(reader.metrics(jobs, most, by_hour=True))
 
     def _add_metrics(
@@ -201,7 +197,7 @@ class RunCache:
         if any(row.at_us < self.last_success_us.get(row.job_id, 0) - QUIET_US for row in new):
             # An import has added old failures, and the successes after them were read earlier.
             with RunReader(self._export_dir) as reader:
-                reader.limit_to(0, self._index)
+                reader.limit_to(0, self.index)
                 self.failures = reader.failures(self._since_us)
         self.failures.sort(key=lambda failure: (failure.at_us, failure.job_id))
         del self.failures[:-FAILURES_MAX]
@@ -224,7 +220,7 @@ class RunCache:
             f"scheduled_time >= make_timestamp({self._since_us}) "
             f"AND scheduled_time < make_timestamp({since_us})"
         )
-        reader.limit_to(0, self._index, is_expired)
+        reader.limit_to(0, self.index, is_expired)
         for job, _, runs, *_ in reader.run_counts(self._since_us):
             self.recent_runs[job] -= runs
         self.failures = [failure for failure in self.failures if failure.at_us >= since_us]

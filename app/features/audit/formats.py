@@ -67,7 +67,12 @@ def ocsf_event(record: Mapping[str, Any]) -> Document:
     """
     action: str = record["action"]
     activity, name = next(
-        (number, name) for number, (name, heads) in _activities() if action.startswith(heads)
+        (
+            (number, name)
+            for number, (name, heads) in _ACTIVITIES.items()
+            if action.startswith(heads)
+        ),
+        (99, "Other"),
     )
     at_ms = record["at_us"] // (SECOND_US // 1000)
     address = record["ip_address"]
@@ -103,10 +108,6 @@ def ocsf_event(record: Mapping[str, Any]) -> Document:
         },
         "unmapped": {"changes": record["changes"], "details": record["details"]},
     }
-
-
-def _activities() -> list[tuple[int, tuple[str, tuple[str, ...]]]]:
-    return [*_ACTIVITIES.items(), (99, ("Other", ("",)))]
 
 
 def public_record(record: Document) -> AuditRecord:

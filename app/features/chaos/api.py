@@ -13,7 +13,7 @@ from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import needs
 from app.api.status import StatusRouter, each
-from app.features.chaos.experiments import is_start_requested, spec_of
+from app.features.chaos.experiments import experiment_name, is_start_requested, spec_of
 from app.features.chaos.queries import DueRuns
 from app.features.chaos.schemas import (
     ExperimentStates,
@@ -67,7 +67,7 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Reply[Experime
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
     await services.gate.proposer.propose(
-        AskTrial(experiment=_name(experiment)), actor_of(request), key
+        AskTrial(experiment=experiment_name(experiment)), actor_of(request), key
     )
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
@@ -82,20 +82,16 @@ async def stop_experiment(request: Request, ref: str, key: Key) -> Reply[Experim
     """Stop a chaos experiment immediately."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    command = AskTrial(experiment=_name(experiment), halts=True)
+    command = AskTrial(experiment=experiment_name(experiment), halts=True)
     await services.gate.proposer.propose(command, actor_of(request), key)
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 
-def _name(experiment: Resource) -> str:
-    return experiment.key.partition("/")[2]
-
-
 def _status_document(services: Services, experiment: Resource) -> ExperimentStatus:
-    trial = services.view.trial(_name(experiment))
+    trial = services.view.trial(experiment_name(experiment))
     state = trial.verdict or ("new" if experiment.body.get("enabled", True) else "off")
     return {
-        "experiment": _name(experiment),
+        "experiment": experiment_name(experiment),
         "state": BEGINS if state != RUNS and is_start_requested(trial) else state,
         "begun_at": rfc3339(trial.begun_us or None),
         "ends_at": rfc3339(trial.until_us or None),
@@ -132,7 +128,7 @@ def _due_runs(services: Services, experiment: Resource, since: Instant, until: I
 
 
 def _timeline(services: Services, experiment: Resource) -> ExperimentTimeline:
-    trial, spec = services.view.trial(_name(experiment)), spec_of(experiment)
+    trial, spec = services.view.trial(experiment_name(experiment)), spec_of(experiment)
     length_us, now = parse_duration(spec.duration), services.clock.now_us()
     since = trial.begun_us - length_us
     until = min(now, (trial.ended_us or now) + STEP_US) if trial.begun_us else since

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import Annotated, Any, Final
 
 import typer
 
@@ -11,9 +11,6 @@ from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected, refuse
 from app.sdk.chronos_client.waiting import wait_until
-
-if TYPE_CHECKING:
-    pass
 
 app = commands_of(
     "experiment",

@@ -143,7 +143,8 @@ class ExperimentRunner:
     async def advance_trials(self) -> None:
         """Start due chaos experiments, advance running ones, and renew their injected faults."""
         experiments = {
-            _name(experiment): experiment for experiment in self._store.view.resources(EXPERIMENT)
+            experiment_name(experiment): experiment
+            for experiment in self._store.view.resources(EXPERIMENT)
         }
         self._progress = {
             key: progress for key, progress in self._progress.items() if key in experiments
@@ -174,15 +175,17 @@ class ExperimentRunner:
     async def _save(self, experiment: Resource, trial: Trial) -> bool:
         if not self._store.view.rules().has_unknown_experiment_results:
             trial = for_older_nodes(trial)
-        command = NoteTrial(epoch=self._epoch(), experiment=_name(experiment), trial=trial)
+        command = NoteTrial(
+            epoch=self._epoch(), experiment=experiment_name(experiment), trial=trial
+        )
         return bool(accepted(await self._store.propose(command, actor=self._node)))
 
     async def _inject(self, experiment: Resource, trial: Trial) -> None:
         """Inject or renew a node's fault, and end the chaos experiment if that fails."""
         ended = None
-        with contained("experiment", _name(experiment)):
+        with contained("experiment", experiment_name(experiment)):
             if failure := await self._orders.inject(
-                _name(experiment), node_of(trial), spec_of(experiment)
+                experiment_name(experiment), node_of(trial), spec_of(experiment)
             ):
                 reason = f"the fault could not be injected: {failure}"
                 ended = self._end_trial(
@@ -204,10 +207,10 @@ class ExperimentRunner:
         """Yield the chaos experiments that are injecting faults now, each with its progress."""
         now = self._clock.now_us()
         for experiment in self._store.view.resources(EXPERIMENT):
-            trial = self._store.view.trial(_name(experiment))
+            trial = self._store.view.trial(experiment_name(experiment))
             is_halted = trial.halted_us > trial.begun_us  # its verdict may take longer
             is_on = trial.verdict == RUNS and now < trial.until_us and not is_halted
-            with contained("experiment", _name(experiment)):
+            with contained("experiment", experiment_name(experiment)):
                 if is_on and not FAULTS[spec_of(experiment).fault].once:
                     yield experiment, trial
 
@@ -219,7 +222,10 @@ class ExperimentRunner:
                 delay_us = parse_duration(spec.delay or "0s")
                 about = (experiment.namespace, spec.jobs, spec.percent, spec.status, delay_us)
                 yield Fault(
-                    _name(experiment), spec.fault, *about, range(trial.begun_us, trial.until_us)
+                    experiment_name(experiment),
+                    spec.fault,
+                    *about,
+                    range(trial.begun_us, trial.until_us),
                 )
 
     async def _start(self, experiment: Resource, last: Trial) -> Trial:
@@ -240,7 +246,7 @@ class ExperimentRunner:
             reason = self._refusal(spec, node)
         if reason:
             return self._end_trial(trial, Measured(), STOPPED, f"not begun: {reason}")
-        self._progress[_name(experiment)] = _Progress(self._epoch(), experiment.version)
+        self._progress[experiment_name(experiment)] = _Progress(self._epoch(), experiment.version)
         peers = ", ".join(peer.node for peer in self._orders.peers_of(node, spec))
         template = FAULTS[spec.fault].description
         description = template.format(
@@ -256,7 +262,7 @@ class ExperimentRunner:
         if FAULTS[spec.fault].costs_node and not self._orders.has_majority_without(node):
             return f"without {node} too few nodes would be left"
         active = (
-            _name(running)
+            experiment_name(running)
             for running, _ in self._active_trials()
             if FAULTS[spec_of(running).fault].on_node
         )
@@ -265,9 +271,9 @@ class ExperimentRunner:
 
     async def _advance(self, experiment: Resource, trial: Trial) -> Trial:
         """Return the next state of a running chaos experiment trial."""
-        spec, progress = spec_of(experiment), self._progress.get(_name(experiment))
+        spec, progress = spec_of(experiment), self._progress.get(experiment_name(experiment))
         if progress is None or progress.epoch != self._epoch():
-            progress = self._progress[_name(experiment)] = _Progress(
+            progress = self._progress[experiment_name(experiment)] = _Progress(
                 self._epoch(), experiment.version
             )
             if len(trial.notes) < NOTES_MAX - 3:  # leaves room for the notes that matter more
@@ -299,7 +305,7 @@ class ExperimentRunner:
         """Check whether the fault that a chaos experiment injected has had an effect."""
         fault, node, now = spec_of(experiment).fault, node_of(trial), self._clock.now_us()
         if not FAULTS[fault].on_node:
-            if self._has_affected(_name(experiment), trial.begun_us):
+            if self._has_affected(experiment_name(experiment), trial.begun_us):
                 return _Observation(True, "it affected an attempt")
             return _Observation(False, "no attempt was affected")
         if fault == LEADER:
@@ -316,7 +322,7 @@ class ExperimentRunner:
             if now - effects.uptime_us > trial.begun_us:
                 return _Observation(True, f"{node} restarted")
             return _Observation(False, f"{node} did not restart")
-        if effects.ordered_us.get(_name(experiment), 0) >= trial.begun_us:
+        if effects.ordered_us.get(experiment_name(experiment), 0) >= trial.begun_us:
             return _Observation(True, f"{node} reports that it was affected")
         return _Observation(False, f"{node} reports that it was not affected")
 
@@ -391,7 +397,8 @@ class ExperimentRunner:
         )
 
 
-def _name(experiment: Resource) -> str:
+def experiment_name(experiment: Resource) -> str:
+    """Return an experiment's `namespace/name`."""
     return experiment.key.partition("/")[2]
 
 
@@ -429,7 +436,7 @@ def experiment_alarms(view: View) -> Iterator[Alarm]:
     An alarm lasts until the experiment starts again, or until a user stops or disables it.
     """
     for experiment in view.resources(EXPERIMENT):
-        trial = view.trial(_name(experiment))
+        trial = view.trial(experiment_name(experiment))
         if trial.verdict in ("", RUNS, HELD) or trial.halted_us > trial.begun_us:
             continue
         spec = spec_of(experiment)
@@ -438,7 +445,7 @@ def experiment_alarms(view: View) -> Iterator[Alarm]:
             result = "is broken" if trial.verdict == BROKEN else "has no verdict"
             yield Alarm(
                 AlarmCode.EXPERIMENT_FAILED,
-                f"the experiment {_name(experiment)} {result}: {trial.notes[-1].text}",
+                f"the experiment {experiment_name(experiment)} {result}: {trial.notes[-1].text}",
                 experiment.name,
                 experiment.namespace,
             )

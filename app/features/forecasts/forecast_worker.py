@@ -13,7 +13,7 @@ import pyarrow as pa
 
 from analytics.models.baseline import HOURS_MAX
 from analytics.models.batch_finish import SAMPLED_RUNS, BatchJob, batch_finish
-from analytics.models.runs import Runs
+from analytics.models.runs import Runs, row_ranges
 from app.node.worker_tasks import BatchEnd, BatchForecastRequest
 from engine.core.ids import JobId
 from engine.history.export.reader import SegmentReader
@@ -54,9 +54,7 @@ def foresee(export_dir: Path, batch: BatchForecastRequest) -> Iterator[BatchEnd]
 
 def _by_job(table: pa.Table, zones: Mapping[JobId, str]) -> dict[JobId, Runs]:
     """Split a table of runs by job. Each job's rows must be contiguous."""
-    runs, first = {}, 0
-    for group in table.column("job_id").value_counts().to_pylist():
-        job_id = group["values"]
-        runs[job_id] = Runs.of_table(table.slice(first, group["counts"]), zones[job_id])
-        first += group["counts"]
-    return runs
+    return {
+        job_id: Runs.of_table(table[rows], zones[job_id])
+        for (job_id,), rows in row_ranges(table, "job_id").items()
+    }

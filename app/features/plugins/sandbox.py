@@ -46,16 +46,6 @@ class Sandbox:
         self._ended_at = 0.0
         threading.Thread(target=self._tick, name="time of plugins", daemon=True).start()
 
-    @property
-    def modules(self) -> int:
-        """The number of loaded plugin modules."""
-        return len(self._modules)
-
-    @property
-    def instances(self) -> int:
-        """The number of cached plugin instances."""
-        return len(self._instances)
-
     def call(self, call: PluginCall) -> PluginCallResult:
         """Execute a plugin call. Any error is reported in the result."""
         began = time.perf_counter_ns()

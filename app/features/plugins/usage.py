@@ -191,13 +191,12 @@ class PluginUsageTracker(Collector):
 def merge_usage(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
     """Merge the usage data of all nodes for each plugin. Times are in microseconds."""
     merged: dict[str, Document] = {}
-    for node, node_usage in nodes.items():
+    for node_usage in nodes.values():
         for name, usage in node_usage.items():
             total = merged.setdefault(
                 name,
-                {"hooks": {}, "counts": {}, "gauges": {}, "memory": 0, "fault": "", "nodes": []},
+                {"hooks": {}, "counts": {}, "gauges": {}, "memory": 0, "fault": ""},
             )
-            total["nodes"].append(node)
             total["memory"] = max(total["memory"], usage["memory"])
             if (usage["fault_at"] or "") > (total.get("fault_at") or ""):
                 total |= {"fault": usage["fault"], "fault_at": usage["fault_at"]}

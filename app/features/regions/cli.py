@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import Annotated, Any, Final
 
 import typer
 
@@ -16,9 +16,6 @@ from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.client.saving import set_resource
 from engine.core.english import counted
-
-if TYPE_CHECKING:
-    pass
 
 app = commands_of(
     "region",

@@ -64,6 +64,11 @@ def _differences(now: Document, edit: Document) -> Iterator[DifferingField]:
 async def apply_overruled_edit(
     view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]
 ) -> None:
+    """Apply the edit that lost a conflict. `context` has the actor and the request ID.
+
+    Raises:
+        ChronosError: the caller may not write the document, or the edit is no longer valid.
+    """
     resource, body = view.replicated.document(conflict.thing), conflict.body
     kind, _, name = conflict.thing.split("/", 2)
     if body is None:

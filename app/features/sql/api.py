@@ -19,7 +19,7 @@ from app.api.routing import ApiRouter
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.schemas import SqlCancelled, SqlQuestion, SqlRows, SqlRunning, SqlSchema
 from app.features.sql.sql_query import parse_sql_query, run_sql_query
-from app.features.sql.table_facts import table_statistics
+from app.features.sql.table_facts import with_statistics
 from engine.core.clock import rfc3339
 from engine.history.storage.views import published_schema
 
@@ -53,7 +53,7 @@ async def describe_tables(
     tables = published_schema()
     if facts:
         await wait_for_export(request)
-        tables = await run_in_threadpool(table_statistics, sandbox, tables)
+        tables = [await run_in_threadpool(with_statistics, sandbox, table) for table in tables]
     return fetched(request, {"tables": tables})
 
 

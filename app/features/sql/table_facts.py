@@ -19,12 +19,8 @@ UNCOUNTED: Final = frozenset({"steps", *COMPUTED})
 """Tables whose rows are not counted, because that would read every trace or run the models."""
 
 
-def table_statistics(sandbox: Sql, tables: list[Document]) -> list[Document]:
-    """Return the tables with `rows`, `first_at`, `last_at` and each column's `samples`."""
-    return [_with_statistics(sandbox, table) for table in tables]
-
-
-def _with_statistics(sandbox: Sql, table: Document) -> Document:
+def with_statistics(sandbox: Sql, table: Document) -> Document:
+    """Add the row count, the time span and sample values to a table's description."""
     names = [column["name"] for column in table["columns"]]
     counted = _count(sandbox, table["name"], names)
     samples = (

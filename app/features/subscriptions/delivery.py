@@ -147,7 +147,7 @@ class Delivery:
                 self._send()
                 self.loop_error = ""
                 if not any(has_more):
-                    await self._wait()
+                    await wait_for_event(self._wakeup, POLL_INTERVAL_S)
         except Exception as error:
             self.loop_error = describe_error(error)
             raise
@@ -156,9 +156,6 @@ class Delivery:
             # Their results will not arrive, so a restart sends them again under the same ids.
             self._ready.extendleft(reversed(self._in_flight.values()))
             self._in_flight.clear()
-
-    async def _wait(self) -> None:
-        await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
     async def _read_more(self, name: str) -> bool:
         """Queue the next events of a range, and return whether there may be more."""

@@ -35,7 +35,11 @@ from app.features.executions.schemas import ExecutionDetail, RunInputs
 from app.features.jobs.edit_api import JobEdit, replace_job
 from app.features.workflows.grid import add_step_states
 from app.features.workflows.resume import ResumeOptions, ResumePlan, ResumePlanner
-from app.features.workflows.runs import describe_finished_run, describe_open_run, summary
+from app.features.workflows.runs import (
+    describe_finished_run,
+    describe_open_run,
+    run_summary,
+)
 from app.features.workflows.schemas import (
     Restart,
     Resume,
@@ -226,7 +230,7 @@ async def list_workflow_runs(
     """List the runs of a workflow, newest first."""
     services, job = services_of(request), _find(request, ref)
     page = await page_of_job(services, job.id, status, limit, cursor, offset)
-    runs = [summary(run) for run in page["executions"]]
+    runs = [run_summary(run) for run in page["executions"]]
     if steps:
         await run_in_threadpool(add_step_states, services.view, services.history, job, runs)
     return fetched(

@@ -42,7 +42,7 @@ def describe_open_run(progress: Progress) -> WorkflowRun:
     inputs = graph_of(progress.workflow).workflow.inputs | shown_inputs(progress.inputs)
     cleaning_up = progress.abort.reason if progress.abort else ""
     states = open_step_states(progress)
-    document = _run_fields(run, progress.workflow.version)
+    document = run_summary(run | {"job_version": progress.workflow.version})
     document.update({"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up})
     return document
 
@@ -74,7 +74,7 @@ def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> W
     """Describe a finished workflow run from the history and the current definition."""
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     states = finished_step_states(graph_of(workflow), steps, records)
-    document = summary(run)
+    document = run_summary(run)
     inputs = shown_inputs(inputs_of(history, run["id"]))
     document.update({"inputs": inputs, "node_states": states})
     return document
@@ -123,14 +123,14 @@ def _infer_unrecorded_steps(
     return states
 
 
-def _run_fields(run: Execution, version: int) -> WorkflowRun:
+def run_summary(run: Execution) -> WorkflowRun:
     """Return a workflow run's own fields, without its steps."""
     return {
         "id": run["id"],
         "workflow_id": run["job_id"],
         "workflow_name": run["job_name"],
         "namespace": run["namespace"],
-        "workflow_version": version,
+        "workflow_version": run["job_version"],
         "status": run["status"],
         "trigger": run["trigger"],
         "scheduled_time": run["scheduled_time"],
@@ -140,11 +140,6 @@ def _run_fields(run: Execution, version: int) -> WorkflowRun:
         "cause_line": run.get("cause_line", ""),
         "replay_of": run["replay_of"],
     }
-
-
-def summary(run: Execution) -> WorkflowRun:
-    """Return the fields that represent a workflow run in a list."""
-    return _run_fields(run, run["job_version"])
 
 
 def _current_step_state(step: Step | None, items: Items | None) -> NodeState:

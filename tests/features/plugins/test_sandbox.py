@@ -287,4 +287,4 @@ def test_the_instance_cache_is_bounded(sandbox: Sandbox) -> None:
     for number in range(300):
         terms = CallLimits(memory_mib=3, timeout_ms=number + 100)
         assert run(sandbox, "keeping", terms=terms).answer == b"kept"
-    assert sandbox.instances <= 200
+    assert len(sandbox._instances) <= 200

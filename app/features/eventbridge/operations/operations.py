@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 
 import orjson
@@ -152,13 +153,10 @@ def _with_aws_field_names(error: ChronosError) -> ChronosError:
     """Rename the job fields in a validation error to the AWS members that the client sent."""
     if not isinstance(error, InvalidDocument):
         return error
-    return InvalidDocument(_renamed_problems(error))
-
-
-def _renamed_problems(error: InvalidDocument) -> Iterator[Problem]:
-    for problem in error.problems:
-        field = _AWS_FIELD_NAMES.get(problem.field.partition(".")[0], problem.field)
-        yield Problem(field, problem.reason, problem.hint)
+    return InvalidDocument(
+        replace(problem, field=_AWS_FIELD_NAMES.get(problem.field.partition(".")[0], problem.field))
+        for problem in error.problems
+    )
 
 
 def _aws_error_response(refusal: Response) -> Response:

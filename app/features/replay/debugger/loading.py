@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
@@ -18,9 +18,6 @@ from app.features.replay.downloads import download_session
 from app.sdk.chronos_client.errors import NotFound
 from engine.core.errors import ChronosError
 from engine.model.jobs.job import WORKFLOW
-
-if TYPE_CHECKING:
-    pass
 
 THREADS_MAX: Final = 200
 """Maximum number of workflow steps whose runs are loaded. Failed steps have priority."""
