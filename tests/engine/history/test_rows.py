@@ -116,9 +116,9 @@ def test_exactly_the_commands_that_users_can_issue_are_audited() -> None:
     paths += ROOT.glob("app/features/*/*api.py")
     source = "".join(path.read_text() for path in paths)
     asked_for = {name for name in COMMANDS if f"{name}(" in source} - {
-        *("Barrier", "PublishEvents", "RecordPings", "TakeEvents")
+        *("Barrier", "PublishEvents", "RecordChannelTest", "RecordPings", "TakeEvents")
     }
-    # The excluded commands come from reads, heartbeat pings and events, not from users.
+    # The excluded commands come from reads, test results, pings and events, not from users.
     asked_for.add("SaveQuery")  # only earlier releases issue it
     assert asked_for == {name for name, kind in COMMANDS.items() if not kind.IS_AUTOMATIC}
 
