@@ -3,6 +3,7 @@
 from contextlib import nullcontext
 from datetime import UTC, datetime
 from random import Random
+from types import SimpleNamespace
 
 import pandas as pd
 import pytest
@@ -111,7 +112,7 @@ def check_experiment(door, rows):
     count = rows[rows.trigger != "backfill"].groupby("outcome").fires.sum()
     due = DueRuns(door.store.view, door.history, "shop", ["feed"], 0, NOW_US)
     total, (point,) = due.count([]), due.points(NOW_US)
-    for counted in (total, point):
+    for counted in (total, SimpleNamespace(**point)):
         assert (counted.runs - counted.failed, counted.failed) == (count.succeeded, count.failed)
         assert counted.missed + counted.skipped + total.excluded == count.missed + count.skipped
 
