@@ -39,6 +39,7 @@ from app.api.deps import (
     confirm_read,
     instant,
     node_of,
+    parse_choices,
     services_of,
 )
 from app.api.envelope import errors, json_body
@@ -63,7 +64,6 @@ from app.features.anomalies.schemas import (
 )
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.wiring import anomaly_monitor
-from app.features.anomalies.writes import FindingWrites
 from app.writes.job_refs import lookup_job
 from engine.core.clock import HOUR_US, rfc3339
 from engine.core.english import counted
@@ -75,6 +75,7 @@ from engine.guard.caller import access_of
 from engine.history.readable import Ended
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
 from engine.model.jobs.job import Job
+from engine.state.messages.findings import ChangeFinding, GiveFeedback
 from engine.state.rules.findings import ANOMALY_RETENTION_US
 
 if TYPE_CHECKING:
@@ -144,7 +145,7 @@ async def list_findings(
 ) -> Reply[Findings]:
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
-    states = _parse_states(state)
+    states = parse_choices("state", [state], [*FindingState], "an anomaly state") if state else None
     only = await find_job_id(services, job_id, namespace) if job_id else None
     selected = [
         finding
@@ -184,19 +185,6 @@ def _longest_first(finding: Finding) -> tuple[int | str, ...]:
 def _most_harmful_first(finding: Finding) -> tuple[int | str, ...]:
     is_resolved, *rest = _longest_first(finding)
     return is_resolved, HARMS.index(harm(finding)), *rest
-
-
-def _parse_states(text: str | None) -> set[str] | None:
-    if not text:
-        return None
-    valid = [state.value for state in FindingState]
-    names = {name.strip() for name in text.split(",") if name.strip()}
-    for name in names:
-        if name not in valid:
-            raise invalid(
-                "state", f"{name[:60]!r} is not an anomaly state", "one of " + ", ".join(valid)
-            )
-    return names
 
 
 def finding_document(finding: Finding, job: Job | None) -> FindingShape:
@@ -412,9 +400,8 @@ async def give_feedback(request: Request, finding_id: str, key: Key) -> Reply[Fi
         raise invalid("repeats", reason, "remove it, or mark the slowdown after it has ended")
     repeats = Recurrence(given.repeats) if given.repeats else None
     for target, request_id in _targets(services, finding_id, key, with_resolved=True).items():
-        await services.gate.writer(FindingWrites).give_feedback(
-            target, feedback, repeats, given.note, actor=actor_of(request), request_id=request_id
-        )
+        command = GiveFeedback(id=target, feedback=feedback, repeats=repeats, note=given.note)
+        await services.gate.proposer.propose(command, actor_of(request), request_id)
     return answer(_finding_by_id(request, finding_id))
 
 
@@ -439,9 +426,8 @@ async def judge_finding(
     services = services_of(request)
     targets = _targets(services, finding_id, key, with_resolved=action == "reopen")
     for target, request_id in targets.items():
-        await services.gate.writer(FindingWrites).judge(
-            target, ACTIONS[action], note, actor=actor_of(request), request_id=request_id
-        )
+        command = ChangeFinding(id=target, state=ACTIONS[action], note=note)
+        await services.gate.proposer.propose(command, actor_of(request), request_id)
     return answer(_finding_by_id(request, finding_id))
 
 

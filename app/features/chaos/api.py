@@ -13,7 +13,7 @@ from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import needs
 from app.api.status import StatusRouter, each
-from app.features.chaos.experiments import is_start_requested, spec_of
+from app.features.chaos.experiments import experiment_name, is_start_requested, spec_of
 from app.features.chaos.queries import DueRuns
 from app.features.chaos.schemas import (
     ExperimentStates,
@@ -21,7 +21,6 @@ from app.features.chaos.schemas import (
     ExperimentTimeline,
     TrialRuns,
 )
-from app.features.chaos.writes import ExperimentWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
@@ -30,6 +29,7 @@ from engine.model.faults import FAULTS
 from engine.model.kinds import KINDS
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.trial import RUNS, Measured, Trial
+from engine.state.messages.experiments import AskTrial
 
 STEP_US: Final = SECOND_US
 BEGINS: Final = "begins"
@@ -43,8 +43,8 @@ router = StatusRouter(EXPERIMENT, needs="experiment:read")
 @needs("experiment:run", everywhere=True)
 async def stop_all_experiments(request: Request, key: Key) -> Reply[ExperimentStates]:
     """Stop all chaos experiments immediately."""
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).end("", actor=actor_of(request), request_id=key)
+    command = AskTrial(experiment="", halts=True)
+    await node_services(request).gate.proposer.propose(command, actor_of(request), key)
     return answer(await _all_statuses(request), 202)
 
 
@@ -66,9 +66,8 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Reply[Experime
     """Start a chaos experiment."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).begin(
-        _name(experiment), actor=actor_of(request), request_id=key
+    await services.gate.proposer.propose(
+        AskTrial(experiment=experiment_name(experiment)), actor_of(request), key
     )
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
@@ -83,22 +82,16 @@ async def stop_experiment(request: Request, ref: str, key: Key) -> Reply[Experim
     """Stop a chaos experiment immediately."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    write_service = node_services(request).gate
-    await write_service.writer(ExperimentWrites).end(
-        _name(experiment), actor=actor_of(request), request_id=key
-    )
+    command = AskTrial(experiment=experiment_name(experiment), halts=True)
+    await services.gate.proposer.propose(command, actor_of(request), key)
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 
-def _name(experiment: Resource) -> str:
-    return experiment.key.partition("/")[2]
-
-
 def _status_document(services: Services, experiment: Resource) -> ExperimentStatus:
-    trial = services.view.trial(_name(experiment))
+    trial = services.view.trial(experiment_name(experiment))
     state = trial.verdict or ("new" if experiment.body.get("enabled", True) else "off")
     return {
-        "experiment": _name(experiment),
+        "experiment": experiment_name(experiment),
         "state": BEGINS if state != RUNS and is_start_requested(trial) else state,
         "begun_at": rfc3339(trial.begun_us or None),
         "ends_at": rfc3339(trial.until_us or None),
@@ -135,7 +128,7 @@ def _due_runs(services: Services, experiment: Resource, since: Instant, until: I
 
 
 def _timeline(services: Services, experiment: Resource) -> ExperimentTimeline:
-    trial, spec = services.view.trial(_name(experiment)), spec_of(experiment)
+    trial, spec = services.view.trial(experiment_name(experiment)), spec_of(experiment)
     length_us, now = parse_duration(spec.duration), services.clock.now_us()
     since = trial.begun_us - length_us
     until = min(now, (trial.ended_us or now) + STEP_US) if trial.begun_us else since
@@ -146,17 +139,7 @@ def _timeline(services: Services, experiment: Resource) -> ExperimentTimeline:
         "since": rfc3339(since if trial.begun_us else None),
         "until": rfc3339(until if trial.begun_us else None),
         "step_seconds": step_us / SECOND_US,
-        "points": [
-            {
-                "time": rfc3339(point.at_us),
-                "runs": point.runs,
-                "failed": point.failed,
-                "missed": point.missed,
-                "skipped": point.skipped,
-                "late_ms": point.late_us / 1000,
-            }
-            for point in points
-        ],
+        "points": points,
         "faults": [
             {
                 "since": rfc3339(trial.begun_us),

@@ -9,18 +9,27 @@ from starlette.requests import Request
 
 from analytics.models.withdrawal import withdrawn_at
 from app.api import body
-from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, services_of
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    parse_choices,
+    services_of,
+)
 from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.paging import page_of
-from app.api.problems import Reply, answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.forecasts.schemas import ForecastJob, ModelDetail, Models, Training, TrainingAsked
 from app.features.forecasts.schemas import ModelCard as ModelCardShape
-from app.features.forecasts.writes import ModelWrites
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Job
 from engine.model.model_card import ModelCard, ModelKind, Verdict
+from engine.state.messages.models import TrainModels
 from engine.state.view import View
 
 router = ApiRouter(prefix="/api/v1/models", needs="execution:read", tags=["models"])
@@ -46,8 +55,8 @@ async def list_models(
 ) -> Reply[Models]:
     """List the latest model card for each kind and job, most recently trained first."""
     services = services_of(request)
-    kinds = _parse_choices("kind", kind, [member.value for member in ModelKind])
-    verdicts = _parse_choices("verdict", verdict, [member.value for member in Verdict])
+    kinds = parse_choices("kind", [kind or ""], [*ModelKind], "a valid kind")
+    verdicts = parse_choices("verdict", [verdict or ""], [*Verdict], "a valid verdict")
     job_id = find_job(services, job).id if job else None
     cards = [
         versions[0]
@@ -71,16 +80,6 @@ async def list_models(
         "training": training,
     }
     return fetched(request, data)
-
-
-def _parse_choices(field: str, text: str | None, valid: list[str]) -> set[str]:
-    names = {name.strip() for name in (text or "").split(",") if name.strip()}
-    for name in names:
-        if name not in valid:
-            raise invalid(
-                field, f"{name[:60]!r} is not a valid {field}", "one of " + ", ".join(valid)
-            )
-    return names
 
 
 @router.get("/{model_id}", responses=errors(404), dependencies=READS)
@@ -116,11 +115,11 @@ async def train_models(request: Request, key: Key) -> Reply[TrainingAsked]:
     """
     services = services_of(request)
     ref = (await body.read_model(request, Training)).job
-    job = find_job(services, ref) if ref else None
-    requested_us = await services.gate.writer(ModelWrites).train(
-        job, actor=actor_of(request), request_id=key
+    job_id = find_job(services, ref).id if ref else ""
+    requested_us: int = await services.gate.proposer.propose(
+        TrainModels(job_id=job_id), actor_of(request), key
     )
-    return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
+    return answer({"job_id": job_id, "requested_at": rfc3339(requested_us)}, 202)
 
 
 def card_document(card: ModelCard, view: View) -> ModelCardShape:

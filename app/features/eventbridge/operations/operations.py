@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 
 import orjson
@@ -13,7 +14,7 @@ from starlette.routing import Route
 
 from app.api.body import accepts, body_of, read_object
 from app.api.deps import actor_of, request_key, services_of
-from app.api.middleware.limit import rate_limited_response
+from app.api.middleware.limit import check_caller_limit
 from app.api.problems import answer_error
 from app.features.eventbridge.operations.shapes import Shape
 from app.features.eventbridge.operations.signatures import region_of, signer_of
@@ -87,7 +88,7 @@ def operation(
             try:
                 caller = await signer_of(request)
                 if caller is not actor_of(request) and (
-                    refusal := await _check_rate_limit(request, caller)
+                    refusal := await check_caller_limit(request.app.state.limits, caller)
                 ):
                     return _aws_error_response(refusal)
                 request.scope["chronos.actor"] = caller
@@ -104,18 +105,6 @@ def operation(
         return act
 
     return declare
-
-
-async def _check_rate_limit(request: Request, caller: Caller) -> Response | None:
-    """Return an error response if a caller identified by signature exceeds the rate limit.
-
-    Callers that were authenticated earlier have already been checked.
-    """
-    rates = request.app.state.limits
-    if rates.caller is None:
-        return None
-    bucket, is_let_in = await rates.take(rates.caller, str(caller))
-    return None if is_let_in else rate_limited_response(rates.caller, bucket)
 
 
 async def _read_parameters(request: Request) -> AwsDocument:
@@ -164,13 +153,10 @@ def _with_aws_field_names(error: ChronosError) -> ChronosError:
     """Rename the job fields in a validation error to the AWS members that the client sent."""
     if not isinstance(error, InvalidDocument):
         return error
-    return InvalidDocument(_renamed_problems(error))
-
-
-def _renamed_problems(error: InvalidDocument) -> Iterator[Problem]:
-    for problem in error.problems:
-        field = _AWS_FIELD_NAMES.get(problem.field.partition(".")[0], problem.field)
-        yield Problem(field, problem.reason, problem.hint)
+    return InvalidDocument(
+        replace(problem, field=_AWS_FIELD_NAMES.get(problem.field.partition(".")[0], problem.field))
+        for problem in error.problems
+    )
 
 
 def _aws_error_response(refusal: Response) -> Response:
