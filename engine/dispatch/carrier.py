@@ -357,6 +357,16 @@ def failure_result(attempt: AttemptProgress, error: Exception) -> AttemptResult:
     return attempt.finish(EMPTY_REPLY, describe_error(error))
 
 
+@asynccontextmanager
+async def closing_on_error(close: Callable[[], Awaitable[object]]) -> AsyncIterator[None]:
+    """Close a new connection if the block that sets it up fails or is cancelled."""
+    try:
+        yield
+    except BaseException:
+        await close()
+        raise
+
+
 async def connect_to_first_host(
     hosts: Sequence[tuple[str, int]], reach: Callable[[str, int], Awaitable[T]], within_us: int
 ) -> T:

@@ -186,7 +186,7 @@ class TargetCoordinator:
             if (
                 circuit.until_us <= now
                 if circuit.by
-                else name not in statuses or _is_closed(statuses[name])
+                else name not in statuses or statuses[name].state is State.CLOSED
             )
         )
         if opened or closed:
@@ -271,7 +271,3 @@ def _is_exempt(run: Execution, target: TargetStatus, begun: set[JobId]) -> bool:
         and run.job_id not in begun
         and len(begun) < target.exempt_slots
     )
-
-
-def _is_closed(status: TargetStatus) -> bool:
-    return status.state is State.CLOSED

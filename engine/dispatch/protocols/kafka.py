@@ -18,6 +18,7 @@ from typing import Any, Final
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
 from engine.core import limits
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.publisher import Confirm, Publisher
@@ -89,12 +90,9 @@ class KafkaClient:
         Raises:
             ConnectionError: no broker accepts it.
         """
-        try:
+        async with closing_on_error(self.close):
             while not self._has_broker():  # noqa: ASYNC110  # the library has no event for this
                 await asyncio.sleep(BUSY_POLL_S)
-        except BaseException:
-            await self.close()
-            raise
 
     def _has_broker(self) -> bool:
         try:

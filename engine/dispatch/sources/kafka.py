@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
 
 from engine.core.clock import rfc3339
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.protocols.kafka import broker_error_text, settings_of
 from engine.dispatch.source import WAIT_S, BatchSizer, SourceConfig, SourceMessage, sources
 
@@ -211,9 +212,6 @@ def _source_message(message: Message, partition: int, offset: int) -> SourceMess
 async def open_kafka(wanted: SourceConfig) -> KafkaSource:
     """Connect to Kafka and return a message source for the topic."""
     source = KafkaSource(wanted)
-    try:
+    async with closing_on_error(source.close):
         await source.connect()
-    except BaseException:
-        await source.close()
-        raise
     return source

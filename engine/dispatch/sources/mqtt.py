@@ -14,7 +14,7 @@ from paho.mqtt.properties import Properties
 from paho.mqtt.reasoncodes import ReasonCode
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
-from engine.dispatch.carrier import connect_to_first_host
+from engine.dispatch.carrier import closing_on_error, connect_to_first_host
 from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.source import (
     PREFETCH_MAX,
@@ -156,11 +156,8 @@ async def open_mqtt(wanted: SourceConfig) -> MqttSource:
 
     async def reach(host: str, port: int) -> MqttSource:
         source = MqttSource(wanted, context)
-        try:
+        async with closing_on_error(source.close):
             await source.connect(host, port)
-        except BaseException:
-            await source.close()
-            raise
         return source
 
     return await connect_to_first_host(hosts_of(wanted.server), reach, wanted.limits.connect_us_max)

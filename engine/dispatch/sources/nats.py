@@ -13,6 +13,7 @@ from nats.js.client import JetStreamContext
 from nats.js.errors import NotFoundError
 
 from engine.core.clock import rfc3339
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.protocols.nats import NatsClient, client_of
 from engine.dispatch.source import (
     READ_BATCH_MAX,
@@ -89,11 +90,8 @@ def _source_message(message: Msg) -> SourceMessage:
 async def open_nats(wanted: SourceConfig) -> NatsSource:
     """Connect to NATS and return a message source, creating its consumer on first use."""
     client = await client_of(wanted.server, wanted.limits)
-    try:
+    async with closing_on_error(client.close):
         return NatsSource(client, await _pull_subscription(client.streams(), wanted))
-    except BaseException:
-        await client.close()
-        raise
 
 
 async def _pull_subscription(

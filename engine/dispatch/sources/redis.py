@@ -10,6 +10,7 @@ import redis  # noqa: F401  # threads that begin with different submodules can d
 from redis.exceptions import ResponseError
 
 from engine.core.clock import rfc3339
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.protocols.redis import RedisClient, client_of
 from engine.dispatch.source import WAIT_S, BatchSizer, SourceConfig, SourceMessage, sources
 
@@ -94,16 +95,13 @@ async def open_redis(wanted: SourceConfig) -> RedisSource:
     """Connect to Redis and return a message source, creating its group on first use."""
     client = await client_of(wanted.server, wanted.limits)
     source = RedisSource(client, wanted.topic, wanted.reader)
-    try:
-        start = f"{wanted.since_us // 1_000}-0"
-        await source.execute_command(
-            "XGROUP", "CREATE", wanted.topic, wanted.reader, start, "MKSTREAM"
-        )
-    except ResponseError as error:
-        if not str(error).startswith("BUSYGROUP"):  # the group already exists
-            await source.close()
-            raise
-    except BaseException:
-        await source.close()
-        raise
+    async with closing_on_error(source.close):
+        try:
+            start = f"{wanted.since_us // 1_000}-0"
+            await source.execute_command(
+                "XGROUP", "CREATE", wanted.topic, wanted.reader, start, "MKSTREAM"
+            )
+        except ResponseError as error:
+            if not str(error).startswith("BUSYGROUP"):  # the group already exists
+                raise
     return source

@@ -17,6 +17,7 @@ import orjson
 
 from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.credentials.signing import aws_headers
 from engine.dispatch.egress import Route
 from engine.dispatch.secrets.redactor import credentials_of, redact
@@ -167,9 +168,6 @@ async def open_s3(wanted: SourceConfig) -> S3Source:
     if wanted.server.auth != "aws":
         raise ConnectionError("reading an S3 bucket needs a connection with auth: aws")
     source = S3Source(wanted)
-    try:
+    async with closing_on_error(source.close):
         await source.poll_bucket()
-    except BaseException:
-        await source.close()
-        raise
     return source

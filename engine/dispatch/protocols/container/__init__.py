@@ -13,6 +13,7 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.supervisor import spawn
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.dispatcher import (
     MaySend,
     Request,
@@ -75,11 +76,8 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
     async def connect(self, server: Connection) -> _Client:
         """Connect to a container engine and negotiate its API version."""
         engine = Engine(server, self.limits.ca_file)
-        try:
+        async with closing_on_error(engine.close):
             await engine.negotiate_version()
-        except BaseException:
-            await engine.close()
-            raise
         return _Client(engine, self._is_tracked)
 
     def work(self, client: _Client, request: Request, log: LogWriter) -> ContainerRun:

@@ -13,7 +13,7 @@ from grpc import ChannelConnectivity, StatusCode
 from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 
 from engine.dispatch import pooling
-from engine.dispatch.carrier import Carrier
+from engine.dispatch.carrier import Carrier, closing_on_error
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.http.headers import USER_AGENT, auth_header
@@ -175,11 +175,8 @@ class GrpcDispatcher(Carrier[Options]):
             channel = grpc.aio.secure_channel(address, credentials, _OPTIONS)
         else:
             channel = grpc.aio.insecure_channel(address, _OPTIONS)
-        try:
+        async with closing_on_error(channel.close):
             await _ready(channel)
-        except BaseException:
-            await channel.close()
-            raise
         return GrpcClient(channel, server)
 
     async def _test_login(self, server: Connection) -> str:

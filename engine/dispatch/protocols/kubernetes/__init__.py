@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.egress import Route
 from engine.dispatch.protocols.kubernetes.api import Api
@@ -23,12 +24,9 @@ class KubernetesDispatcher(RemoteDispatcher[Cluster]):
     async def connect(self, server: Connection) -> Cluster:
         """Check that the cluster's API is reachable. Credentials are checked on each call."""
         api = Api(server, Route.of_node(self.limits))
-        try:
+        async with closing_on_error(api.close):
             with suppress(Refusal, Throttled):
                 await api.get("version")
-        except BaseException:
-            await api.close()
-            raise
         return Cluster(api)
 
     def work(self, client: Cluster, request: Request, log: LogWriter) -> KubernetesRun:

@@ -10,6 +10,7 @@ from typing import Any, Final, TypeVar
 import httpx
 import msgspec
 
+from engine.dispatch.credentials.grants import json_object
 from engine.dispatch.egress import Route
 from engine.dispatch.http.headers import USER_AGENT
 from engine.dispatch.http.http_client import http_client
@@ -192,11 +193,7 @@ async def lines_of(response: httpx.Response) -> AsyncIterator[bytes]:
 
 def _error_for_response(response: httpx.Response, login: dict[str, str]) -> Exception:
     """Return the exception for an unsuccessful Kubernetes API response."""
-    try:
-        body: Any = msgspec.json.decode(response.content)
-    except msgspec.DecodeError:
-        body = None
-    body = body if isinstance(body, dict) else {}
+    body = json_object(response.content)
     tokens = [value.removeprefix("Bearer ") for value in login.values()]
     message = redact(str(body.get("message") or response.reason_phrase), tokens)
     status, reason = response.status_code, message[:ERROR_CHARS_MAX]

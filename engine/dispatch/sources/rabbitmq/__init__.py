@@ -15,6 +15,7 @@ from aiormq.abc import DeliveredMessage
 from aiormq.channel import Channel
 
 from engine.core.clock import rfc3339
+from engine.dispatch.carrier import closing_on_error
 from engine.dispatch.protocols.rabbitmq import RabbitClient, client_of
 from engine.dispatch.source import (
     PREFETCH_MAX,
@@ -112,17 +113,14 @@ def _source_message(message: DeliveredMessage) -> SourceMessage:
 async def open_rabbitmq(wanted: SourceConfig) -> RabbitSource:
     """Connect to RabbitMQ and return a message source. The queue must already exist."""
     client = await client_of(wanted.server, wanted.limits)
-    try:
-        channel = await client.open_channel()
-        offsets = None
-        if await is_stream(client, wanted.topic):
-            offsets = OffsetStore(await client.open_channel(), wanted)
-        source = RabbitSource(client, channel, wanted.topic, offsets)
-        await source.begin()
-    except aiormq.ChannelNotFoundEntity:
-        await client.close()
-        raise ConnectionError(f"the RabbitMQ queue {wanted.topic} does not exist") from None
-    except BaseException:
-        await client.close()
-        raise
+    async with closing_on_error(client.close):
+        try:
+            channel = await client.open_channel()
+            offsets = None
+            if await is_stream(client, wanted.topic):
+                offsets = OffsetStore(await client.open_channel(), wanted)
+            source = RabbitSource(client, channel, wanted.topic, offsets)
+            await source.begin()
+        except aiormq.ChannelNotFoundEntity:
+            raise ConnectionError(f"the RabbitMQ queue {wanted.topic} does not exist") from None
     return source
