@@ -11,7 +11,7 @@ import duckdb
 from engine.core.ids import JobId
 from engine.guard.visibility import Visibility
 from engine.history.retention.cold_cache import ColdStorageCache
-from engine.history.storage.schema import STORED
+from engine.history.storage.schema import STORED, Table
 from engine.history.storage.sqlfiles import sql
 
 if TYPE_CHECKING:
@@ -126,6 +126,20 @@ def fetch_one(history: Readable, query: str, parameters: object = None) -> tuple
     """Run a query on a cursor of its own, and return the first row, if there is one."""
     with history.cursor() as db:
         return db.execute(query, parameters).fetchone()
+
+
+def fetch_table(history: Readable, query: str, parameters: object) -> pa.Table:
+    """Run a query on a cursor of its own, and return the result as an Arrow table."""
+    with history.cursor() as db:
+        return db.sql(query, params=parameters).to_arrow_table()
+
+
+def recorded_days(
+    db: duckdb.DuckDBPyConnection, table: Table, condition: str, parameters: object = None
+) -> list[str]:
+    """Return the days, in order, on which the rows that meet a trusted condition were recorded."""
+    query = f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {condition}"  # noqa: S608
+    return sorted(day for (day,) in db.execute(query, parameters).fetchall())
 
 
 class Ended(NamedTuple):

@@ -134,11 +134,14 @@ class History:
         self._queue = WriteQueue(clock)
         self._block_cache = BlockCache(clock)
         self._writing = threading.Lock()
-        self._progress = WriteProgress(watermark=0, rows=0, last_indexes={}, revision=0)
-        self._job_changes = 0
+        self.progress = WriteProgress(watermark=0, rows=0, last_indexes={}, revision=0)
+        """A consistent summary of the durable rows. It never waits for deferred ones."""
+        self.job_changes = 0
+        """Count of job changes written since startup. A new value triggers a jobs export."""
         self._in_doubt = False
         self._groups = 0
-        self._write_error = ""
+        self.write_error = ""
+        """The error from the last history write, or an empty string if it succeeded."""
         self._failures = 0
         self._has_logged_backlog = False
         self._export_every_s = export_every_s
@@ -169,7 +172,7 @@ class History:
                 f"SELECT coalesce(max(idx), 0) FROM derived WHERE name = '{LOCAL_SINCE_MARKER}'"  # noqa: S608  # a constant
             )
             self.cold_storage.local_since_us = _number(cursor, local_since)
-        self._queue.open(self._progress.watermark)
+        self._queue.open(self.progress.watermark)
         self._thread = supervised_thread(
             "history-writer", self._run, is_stopped=lambda: self._queue.is_stopping
         )
@@ -266,9 +269,9 @@ class History:
 
         It does not wait while writes are failing.
         """
-        if not self._write_error:
+        if not self.write_error:
             self.wait_for(index, WRITE_WAIT_S)
-        return self._progress.watermark
+        return self.progress.watermark
 
     @property
     def watermark(self) -> int:
@@ -278,17 +281,12 @@ class History:
         scheduler's event loop must not wait for that, and use `progress`.
         """
         self.catch_up()
-        return self._progress.watermark
-
-    @property
-    def progress(self) -> WriteProgress:
-        """A consistent summary of the durable rows. It never waits for deferred ones."""
-        return self._progress
+        return self.progress.watermark
 
     @property
     def rows(self) -> int:
         """Total number of durable rows in all history tables."""
-        return self._progress.rows
+        return self.progress.rows
 
     @property
     def size_bytes(self) -> int:
@@ -310,19 +308,9 @@ class History:
         return self._queue.is_busy
 
     @property
-    def write_error(self) -> str:
-        """The error from the last history write, or an empty string if it succeeded."""
-        return self._write_error
-
-    @property
     def keeps_failing(self) -> bool:
         """Whether so many consecutive history writes failed that the error is not transient."""
         return self._failures >= ALARM_FAILURES
-
-    @property
-    def job_changes(self) -> int:
-        """Count of job changes written since startup. A new value triggers a jobs export."""
-        return self._job_changes
 
     def _run(self) -> None:
         queue = self._queue
@@ -339,7 +327,7 @@ class History:
             self.before_write()
             self._write(group)
         except Exception as error:  # if the writer died, the lag would grow unnoticed
-            self._write_error = str(error) or type(error).__name__
+            self.write_error = str(error) or type(error).__name__
             self._failures += 1
             _log.exception(
                 "%s: entries %d to %d are not in the history yet; trying again",
@@ -348,7 +336,7 @@ class History:
                 group[-1].index,
             )
             return False
-        self._write_error, self._failures = "", 0
+        self.write_error, self._failures = "", 0
         return True
 
     def _load_counters(self, cursor: duckdb.DuckDBPyConnection) -> None:
@@ -360,13 +348,13 @@ class History:
             for table in STORED
         )
         last_indexes = {table.name: watermark for table in STORED}
-        self._progress = WriteProgress(watermark, rows, last_indexes, self._progress.revision + 1)
+        self.progress = WriteProgress(watermark, rows, last_indexes, self.progress.revision + 1)
         self.oldest_us = _oldest_run_us(cursor)
 
     def _write(self, group: list[Committed]) -> None:
         with self._writing:
             self._resolve_uncertain_commit()
-            fresh = [entry for entry in group if entry.index > self._progress.watermark]
+            fresh = [entry for entry in group if entry.index > self.progress.watermark]
             if fresh:
                 rows = rowing.empty_rows()
                 for entry in fresh:
@@ -377,7 +365,7 @@ class History:
                     if rows[table.name]
                 }
                 self._commit(batches, fresh[-1].index, _erased_names(fresh), _common_day(fresh))
-            self._queue.record_written(self._progress.watermark)
+            self._queue.record_written(self.progress.watermark)
             with self._open_inserter() as inserter:
                 self._block_cache.trim_if_due(inserter.cursor)
         if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
@@ -391,7 +379,7 @@ class History:
         if self._in_doubt:
             with self._cursor() as cursor:
                 self._load_counters(cursor)
-            self._job_changes += 1  # the commit may have included job changes
+            self.job_changes += 1  # the commit may have included job changes
             self._in_doubt = False
 
     def _commit(
@@ -406,7 +394,7 @@ class History:
         `day` is the day on which all of the rows were recorded, if that is known.
         """
         self._groups += 1
-        now, before = self._clock.now_us(), self._progress.watermark
+        now, before = self._clock.now_us(), self.progress.watermark
         if (events := batches.get("events")) is not None:
             self.marks.add(events)
         with self._open_inserter() as inserter:
@@ -435,10 +423,10 @@ class History:
                 raise
         self.oldest_us = oldest_us
         if (changes := batches.get("job_versions")) is not None:
-            self._job_changes += changes.num_rows
-        self._job_changes += bool(erased)
+            self.job_changes += changes.num_rows
+        self.job_changes += bool(erased)
         counts = {name: batch.num_rows for name, batch in batches.items()}
-        self._progress = self._progress.after_commit(upto, counts, day, is_revised=is_revised)
+        self.progress = self.progress.after_commit(upto, counts, day, is_revised=is_revised)
 
     @contextlib.contextmanager
     def _open_inserter(self) -> Iterator[BatchInserter]:
@@ -465,7 +453,7 @@ class History:
                 with transaction(cursor):
                     yield cursor
             finally:  # a commit that failed may have taken effect anyway
-                self._progress = self._progress.after_revision()
+                self.progress = self.progress.after_revision()
             with contextlib.suppress(duckdb.Error):  # a checkpoint also happens automatically
                 cursor.execute("CHECKPOINT h")  # makes the space of deleted rows reusable
             self._load_counters(cursor)
@@ -571,11 +559,11 @@ class History:
         """
         with self._writing:
             self._resolve_uncertain_commit()
-            upto, batches = transfer.unpack(data, self._progress.watermark)
-            if upto > self._progress.watermark:
+            upto, batches = transfer.unpack(data, self.progress.watermark)
+            if upto > self.progress.watermark:
                 self.imports += 1
                 self._commit(batches, upto)
-            self._queue.record_written(self._progress.watermark)
+            self._queue.record_written(self.progress.watermark)
 
 
 def _common_day(entries: Sequence[Committed]) -> str:

@@ -34,10 +34,11 @@ from engine.history.export.files import (
 from engine.history.export.jobs import NO_JOBS, JobsFile
 from engine.history.export.manifest import MARKER, ExportedFile
 from engine.history.export.snapshots import SNAPSHOTS
+from engine.history.readable import recorded_days
 from engine.history.retention.pruner import Pruner
 from engine.history.storage.progress import WriteProgress
 from engine.history.storage.rounds import DEFERRAL_S, DEFERRED_ROWS_MAX, pause_s
-from engine.history.storage.schema import AUDIT, INJECTIONS, STORED, Table
+from engine.history.storage.schema import AUDIT, INJECTIONS, STORED
 
 if TYPE_CHECKING:
     from engine.history.export.exportable import Exportable
@@ -249,7 +250,7 @@ class Exporter:
         with self._history.cursor() as cursor:
             # Labels come first, so that no model reads an affected run without its label.
             for table in sorted(tables, key=lambda table: table is not INJECTIONS):
-                for day in [known_day] if known_day else _days_of_rows(cursor, table, condition):
+                for day in [known_day] if known_day else recorded_days(cursor, table, condition):
                     self._tables[table.name].append(cursor, day, after, upto)
                     days.append((self._tables[table.name], day))
         self._index = upto
@@ -364,12 +365,6 @@ def merge_count(sizes: Sequence[int]) -> int:
     while count < len(small) and small[count] <= sum(small[:count]):
         count += 1
     return count
-
-
-def _days_of_rows(cursor: duckdb.DuckDBPyConnection, table: Table, condition: str) -> list[str]:
-    # trusted table names
-    query = f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {condition}"  # noqa: S608
-    return sorted(day for (day,) in cursor.execute(query).fetchall())
 
 
 def request_reexport(db: duckdb.DuckDBPyConnection, first: int) -> None:

@@ -16,7 +16,7 @@ import msgspec
 from engine.core.errors import NotReady
 from engine.core.files import sha256_of, write_atomically
 from engine.core.value import Record
-from engine.history.export.segments import Segment, paths_on_disk, segment_of, split_superseded
+from engine.history.export.segments import Segment, current_segments, paths_on_disk, segment_of
 
 FOLDER: Final = "export-manifest"
 MARKER: Final = "has-manifests"
@@ -94,7 +94,7 @@ def write_manifest(export_dir: Path, table: str, files: Iterable[ExportedFile]) 
 def current_files(files: Iterable[ExportedFile]) -> list[ExportedFile]:
     """Return one day's files in log order, without those that another one supersedes."""
     by_segment = {file.segment: file for file in files}
-    return [by_segment[segment] for segment in split_superseded(by_segment)[0]]
+    return [by_segment[segment] for segment in current_segments(by_segment)]
 
 
 def live_paths(export_dir: Path, table: str) -> list[Path]:

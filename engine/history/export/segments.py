@@ -44,14 +44,13 @@ def segment_of(path: Path) -> Segment | None:
     return Segment(path, int(name[1]), int(name[2])) if name else None
 
 
-def split_superseded(segments: Iterable[Segment]) -> tuple[list[Segment], list[Segment]]:
-    """Return a day's current segments in log order, and those superseded by a merge."""
+def current_segments(segments: Iterable[Segment]) -> list[Segment]:
+    """Return a day's segments in log order, without those that a merge has superseded."""
     live: list[Segment] = []
-    superseded: list[Segment] = []
     for segment in sorted(segments, key=lambda segment: (segment.first, -segment.last)):
-        covered = bool(live) and segment.last <= live[-1].last
-        (superseded if covered else live).append(segment)
-    return live, superseded
+        if not live or segment.last > live[-1].last:
+            live.append(segment)
+    return live
 
 
 def paths_on_disk(export_dir: Path, table: str) -> list[Path]:
@@ -60,4 +59,4 @@ def paths_on_disk(export_dir: Path, table: str) -> list[Path]:
         filter(None, map(segment_of, day.glob("seg-*.parquet")))
         for day in day_folders(export_dir, table)
     )
-    return [segment.path for day in days for segment in split_superseded(day)[0]]
+    return [segment.path for day in days for segment in current_segments(day)]

@@ -12,7 +12,7 @@ from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class FireTimeDecision:
     """The recorded outcome of a fire time, or of a range of fire times that includes it.
 
@@ -36,7 +36,7 @@ class FireTimeDecision:
     reason_code: str = ""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class JobChange:
     """A change to a job (created, updated, enabled, disabled or deleted) and the result."""
 
@@ -50,27 +50,16 @@ class JobChange:
 
 def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> list[FireTimeDecision]:
     """Return the recorded outcomes (run or skipped) of a job's fire time, newest first."""
-    names = (
-        *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
-        *("scheduled_us", "until_us", "started_us", "completed_us", "cause_line", "reason_code"),
-    )
     rows = fetch_all(history, sql("fire_time"), {"job_id": job_id, "at": at_us})
-    return [FireTimeDecision(**dict(zip(names, row, strict=True))) for row in rows]
+    return [FireTimeDecision(*row) for row in rows]
 
 
 def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[JobChange]:
     """Return a job's changes up to a time and the next change after it, newest first."""
     rows = fetch_all(history, sql("job_changes"), {"job_id": job_id, "at": at_us})
     return [
-        JobChange(
-            change=row[0],
-            version=row[1],
-            by=row[2],
-            comment=row[3],
-            at_us=row[4],
-            config=orjson.loads(row[5]),
-        )
-        for row in rows
+        JobChange(change, version, by, comment, at, orjson.loads(config))
+        for change, version, by, comment, at, config in rows
     ]
 
 

@@ -260,16 +260,13 @@ class Queries:
         rows = fetch_all(self._history, sql("tallies"), {"since": since_us})
         return {job: (runs, failed) for job, runs, failed in rows}
 
-    def versions(self, job_id: JobId) -> list[Document]:
-        """Return the versions of a job, newest first, even if the job has been deleted."""
-        return self._versions(job_id, None)
-
     def version(self, job_id: JobId, number: int) -> Document | None:
         """Return one version of a job, or None."""
-        versions = self._versions(job_id, number)
+        versions = self.versions(job_id, number)
         return versions[0] if versions else None
 
-    def _versions(self, job_id: JobId, number: int | None) -> list[Document]:
+    def versions(self, job_id: JobId, number: int | None = None) -> list[Document]:
+        """Return a job's versions, newest first, or only `number`. The job may be deleted."""
         rows = fetch_all(self._history, sql("versions"), {"job_id": job_id, "version": number})
         return [
             {

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import orjson
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable, fetch_all, fetch_one
+from engine.history.readable import Readable, fetch_all, fetch_one, fetch_table
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document
@@ -49,8 +49,7 @@ def advice_runs(
     A run `is_repaired` if a successful rerun started within `reach_us` of its end.
     """
     values = {"since": since_us, "most": most, "job_id": job_id, "reach": reach_us}
-    with history.cursor() as db:
-        return db.sql(sql("advice_runs"), params=values).to_arrow_table()
+    return fetch_table(history, sql("advice_runs"), values)
 
 
 def count_runs(history: Readable) -> int:

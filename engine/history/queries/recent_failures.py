@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 
 
@@ -37,8 +37,5 @@ def recent_failures(
     """
     if history.watermark < through:
         return None
-    with history.cursor() as db:
-        rows = db.execute(
-            sql("recent_failures"), {"since": since_us, "after": after, "through": through}
-        )
-        return [PastFailure(*row) for row in rows.fetchall()]
+    values = {"since": since_us, "after": after, "through": through}
+    return [PastFailure(*row) for row in fetch_all(history, sql("recent_failures"), values)]

@@ -141,6 +141,7 @@ def with_effects(
     history: Readable, workflow: JobId, fires: list[Instant], steps: list[str]
 ) -> list[Instant]:
     """Return those fire times of a workflow in which one of `steps` may have had its effect."""
-    with history.cursor() as db:
-        rows = db.execute(sql("effective_steps"), {"job": workflow, "fires": fires, "steps": steps})
-        return [fire_us for (fire_us,) in rows.fetchall()]
+    rows = fetch_all(
+        history, sql("effective_steps"), {"job": workflow, "fires": fires, "steps": steps}
+    )
+    return [fire_us for (fire_us,) in rows]

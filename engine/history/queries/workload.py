@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 import pyarrow as pa
 
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable, fetch_all, read_job_runs
+from engine.history.readable import Readable, fetch_all, fetch_table, read_job_runs
 from engine.history.storage.sqlfiles import sql
 
 
@@ -17,14 +16,16 @@ def recent_runs_per_job(
 ) -> pa.Table:
     """Return the latest `most` runs of each job in a time window, for capacity planning."""
     parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
-    return _table(history, "capacity_habits", parameters)
+    return fetch_table(history, sql("capacity_habits"), parameters)
 
 
 def recent_runs_overall(
     history: Readable, jobs: Sequence[JobId], since: Instant, most: int
 ) -> pa.Table:
     """Return the latest `most` runs across all of the given jobs, for capacity planning."""
-    return _table(history, "capacity_runs", {"jobs": list(jobs), "since": since, "most": most})
+    return fetch_table(
+        history, sql("capacity_runs"), {"jobs": list(jobs), "since": since, "most": most}
+    )
 
 
 def hourly_runs(history: Readable, jobs: Sequence[JobId], most: int) -> pa.Table:
@@ -49,7 +50,7 @@ def jobs_with_unusual_days(
     """
     window = {"jobs": list(jobs), "since": since, "until": until}
     limits = {"effect": effect, "errors": errors, "most": most}
-    table = _table(history, "capacity_calendar_jobs", window | limits)
+    table = fetch_table(history, sql("capacity_calendar_jobs"), window | limits)
     return [str(job) for job in table.column("job_id").to_pylist()]
 
 
@@ -58,7 +59,7 @@ def hourly_durations(
 ) -> pa.Table:
     """Return the mean duration in each job's latest `most` hours with a success in a window."""
     parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
-    return _table(history, "capacity_calendar_hours", parameters)
+    return fetch_table(history, sql("capacity_calendar_hours"), parameters)
 
 
 def finished_attempts(
@@ -66,7 +67,7 @@ def finished_attempts(
 ) -> pa.Table:
     """Return the attempts that ended since `since`: of `jobs`, and of `steps` within workflows."""
     parameters = {"jobs": list(jobs), "steps": list(steps), "since": since}
-    return _table(history, "capacity_ended", parameters)
+    return fetch_table(history, sql("capacity_ended"), parameters)
 
 
 def runs_in_window(
@@ -78,9 +79,3 @@ def runs_in_window(
     """
     parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
     return fetch_all(history, sql("batch_runs"), parameters)
-
-
-def _table(history: Readable, name: str, parameters: dict[str, Any]) -> pa.Table:
-    with history.cursor() as db:
-        table: pa.Table = db.sql(sql(name), params=parameters).to_arrow_table()
-    return table

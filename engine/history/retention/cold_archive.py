@@ -7,17 +7,20 @@ crash after it leaves exported files, which are removed at the next start.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import duckdb
+from msgspec import structs
 
+from engine.core.clock import FOREVER_US
 from engine.core.files import sha256_of
 from engine.core.ids import Instant
 from engine.history.export.files import mark_for_rewrite
 from engine.history.export.segments import segment_path
+from engine.history.readable import Readable
 from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.expiry import bind_condition, held_runs
 from engine.history.retention.policy import archive_expired_rows
@@ -106,7 +109,7 @@ def archive_moved_day(history: History, day: Day, archive: Path) -> None:
         (EXECUTIONS, "id NOT IN (SELECT id FROM executions)"),
         (ATTEMPTS, "true"),
     ):
-        at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, table, patience_s=None)
+        at_hand = history.cold_storage.local_copies([day], 0, FOREVER_US, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if paths:
                 load_cold_rows(db, table, paths)
@@ -115,6 +118,31 @@ def archive_moved_day(history: History, day: Day, archive: Path) -> None:
                 )
     with history.cursor() as db:
         db.execute("INSERT INTO derived VALUES (?, 0)", [ARCHIVED_DAY_PREFIX + day.day])
+
+
+def rewrite_day(
+    history: Readable,
+    day: Day,
+    folder: Path,
+    change: Callable[[duckdb.DuckDBPyConnection, Table], bool],
+) -> Day:
+    """Write the next edition of a day in cold storage to `folder`, and return its manifest.
+
+    `change` edits a table's rows in `temp.cold`, and returns whether it changed any. If not, the
+    table keeps its files.
+    """
+    pieces: list[Piece] = []
+    for table in TABLES:
+        copies = history.cold_storage.local_copies([day], 0, FOREVER_US, table, patience_s=None)
+        with copies as paths, history.cursor() as db:
+            if not paths:
+                continue
+            load_cold_rows(db, table, paths)
+            if change(db, table):
+                pieces += write_rows(db, folder, table, day.day, "temp.cold")
+            else:
+                pieces += day.pieces_for(table.name)
+    return structs.replace(day, pieces=tuple(pieces), edition=day.edition + 1)
 
 
 def load_cold_rows(db: duckdb.DuckDBPyConnection, table: Table, paths: Iterable[Path]) -> None:
@@ -149,7 +177,9 @@ def delete_local_runs(history: History, day: Day) -> None:
     if not has_any:
         _advance_window(history, day)
         return
-    with history.cold_storage.local_copies([day], 0, 1 << 60, EXECUTIONS, patience_s=None) as paths:
+    with history.cold_storage.local_copies(
+        [day], 0, FOREVER_US, EXECUTIONS, patience_s=None
+    ) as paths:
         condition = bind_condition(
             f"{may_go} AND {in_files}", values | {"paths": [*map(str, paths)]}
         )
@@ -179,7 +209,7 @@ def _day_summary(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int
 
 def _has_unarchived_attempts(history: History, day: Day) -> bool:
     """Return whether this node, after being away, has attempts that cold storage lacks."""
-    at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, patience_s=None)
+    at_hand = history.cold_storage.local_copies([day], 0, FOREVER_US, patience_s=None)
     with at_hand as paths, history.cursor() as db:
         missing = db.execute(
             # trusted SQL

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+import duckdb
 from msgspec import structs
 
 from engine.history.audit.erasure import erase_rows, erasures
 from engine.history.readable import Readable
-from engine.history.retention.cold_archive import TABLES, load_cold_rows, write_rows
-from engine.history.retention.cold_cache import Day, Piece
+from engine.history.retention.cold_archive import rewrite_day
+from engine.history.retention.cold_cache import Day
+from engine.history.storage.schema import Table
 from engine.model.erasure import Eraser
 
 
@@ -37,19 +39,10 @@ def erase_day(
     Raises:
         NotReady: the cold storage cannot be read.
     """
-    pieces: list[Piece] = []
-    for table in TABLES:
-        at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, table, patience_s=None)
-        with at_hand as paths, history.cursor() as db:
-            if not paths:
-                continue
-            load_cold_rows(db, table, paths)
-            changed = [
-                erase_rows(db, table, "temp.cold", eraser, index) for index, eraser in erasers
-            ]
-            if any(changed):
-                pieces += write_rows(db, folder, table, day.day, "temp.cold")
-            else:
-                pieces += day.pieces_for(table.name)
+
+    def erase(db: duckdb.DuckDBPyConnection, table: Table) -> bool:
+        changed = [erase_rows(db, table, "temp.cold", eraser, index) for index, eraser in erasers]
+        return any(changed)
+
     latest, _ = erasers[-1]
-    return structs.replace(day, pieces=tuple(pieces), edition=day.edition + 1, erased=latest)
+    return structs.replace(rewrite_day(history, day, folder, erase), erased=latest)

@@ -7,13 +7,15 @@ from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import duckdb
 from msgspec import structs
 
-from engine.core.clock import DAY_US, FOREVER_US
+from engine.core.clock import DAY_US
 from engine.core.ids import Instant
-from engine.history.retention.cold_archive import TABLES, load_cold_rows, write_rows
-from engine.history.retention.cold_cache import Day, Piece
+from engine.history.retention.cold_archive import rewrite_day
+from engine.history.retention.cold_cache import Day
 from engine.history.retention.policy import LegalHoldScope, Retention, expiry_conditions
+from engine.history.storage.schema import Table
 
 if TYPE_CHECKING:
     from engine.history.store import History
@@ -56,19 +58,11 @@ def apply_retention_to_day(
     """
     # A day is not checked again when a run ends, so only open runs on hold keep their rows here.
     conditions = expiry_conditions(retention, now_us, replace(held, open_runs=frozenset()))
-    pieces: list[Piece] = []
-    for table in TABLES:
-        at_hand = history.cold_storage.local_copies([day], 0, FOREVER_US, table, patience_s=None)
-        with at_hand as paths, history.cursor() as db:
-            if not paths:
-                continue
-            load_cold_rows(db, table, paths)
-            expired, values = conditions[table]
-            ((count,),) = db.execute(f"DELETE FROM temp.cold WHERE {expired}", values).fetchall()  # noqa: S608  # trusted SQL
-            pieces += (
-                write_rows(db, folder, table, day.day, "temp.cold")
-                if count
-                else day.pieces_for(table.name)
-            )
+
+    def delete_expired(db: duckdb.DuckDBPyConnection, table: Table) -> bool:
+        expired, values = conditions[table]
+        ((count,),) = db.execute(f"DELETE FROM temp.cold WHERE {expired}", values).fetchall()  # noqa: S608  # trusted SQL
+        return bool(count)
+
     digest = retention_digest(retention, held, now_us, day)
-    return structs.replace(day, pieces=tuple(pieces), edition=day.edition + 1, judged=digest)
+    return structs.replace(rewrite_day(history, day, folder, delete_expired), judged=digest)

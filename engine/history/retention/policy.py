@@ -17,7 +17,7 @@ import contextlib
 import logging
 import shutil
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, fields
 from functools import partial
@@ -31,6 +31,7 @@ import orjson
 from engine.core.clock import DAY_US
 from engine.core.files import atomic_path, fsync_file, write_atomically
 from engine.core.ids import Instant
+from engine.history.readable import recorded_days
 from engine.history.retention.expiry import (
     JOB_REFERENCES,
     OWNER_ID,
@@ -299,7 +300,7 @@ def prune(
     days: dict[Table, list[str]] = {}
     with history.cursor() as db:
         for table, expiry in expired(held).items():
-            days[table] = _days(db, table, *expiry)
+            days[table] = recorded_days(db, table, *expiry)
             if (archive := retention.archive) is not None:
                 for day in days[table]:
                     archive_expired_rows(db, history.export_dir, table, day, *expiry, archive)
@@ -319,17 +320,6 @@ def prune(
     return removed
 
 
-def _days(
-    db: duckdb.DuckDBPyConnection, table: Table, expired_sql: str, values: dict[str, Any]
-) -> list[str]:
-    rows = db.execute(
-        # trusted SQL
-        f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {expired_sql}",  # noqa: S608
-        values,
-    ).fetchall()
-    return sorted(day for (day,) in rows)
-
-
 def archive_expired_rows(
     db: duckdb.DuckDBPyConnection,
     spare: Path,
@@ -340,55 +330,30 @@ def archive_expired_rows(
     archive: Path,
     source: str = "",
 ) -> None:
-    """Write one day's expired rows of a table, read from `source`, to the archive."""
-    condition = f"recorded_at::DATE = DATE '{day}' AND {expired_sql}"
-    with _temporary_parquet(db, spare, table, condition, values, source or table.name) as (
-        file,
-        rows,
-        name,
-    ):
-        if rows:
-            _move(file, archive / table.name / f"d={day}" / f"{name}.parquet")
+    """Write one day's expired rows of a table, read from `source`, to the archive.
 
-
-@contextlib.contextmanager
-def _temporary_parquet(
-    db: duckdb.DuckDBPyConnection,
-    export_dir: Path,
-    table: Table,
-    condition: str,
-    values: dict[str, Any],
-    source: str,
-) -> Iterator[tuple[Path, int, str]]:
-    """Write matching rows to a temporary Parquet file; yield it, the row count and a name.
-
-    The file is in a folder that DuckDB may write to. The name depends only on the rows, so it is
-    the same for the same rows whatever else was removed from that day before.
+    The rows pass through `spare`, a folder that DuckDB may write to. The file's name depends only
+    on the rows, so it is the same whatever else was removed from that day before.
     """
-    path = export_dir / f"pruned-{threading.get_ident()}.tmp"
+    path = spare / f"pruned-{threading.get_ident()}.tmp"
     chosen = (
         # trusted SQL
-        f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608
-        "ORDER BY raft_index, raft_pos"
+        f"SELECT {', '.join(table.names)} FROM {source or table.name} "  # noqa: S608
+        f"WHERE recorded_at::DATE = DATE '{day}' AND {expired_sql} ORDER BY raft_index, raft_pos"
     )
     db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)
     try:
-        target = quote_literal(str(path))
-        db.execute(f"COPY temp.pruned TO {target} ({parquet_options()})")
-        row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
+        db.execute(f"COPY temp.pruned TO {quote_literal(str(path))} ({parquet_options()})")
+        rows, name = db.execute(_ARCHIVE_FILE_NAME).fetchall()[0]
         fsync_file(path)
-        assert row is not None
-        yield path, row[0], row[1]
+        if rows:
+            folder = archive / table.name / f"d={day}"
+            folder.mkdir(parents=True, exist_ok=True)
+            with atomic_path(folder / f"{name}.parquet", fsync=True) as temporary:
+                shutil.copyfile(path, temporary)  # the archive may be on another disk
     finally:
         db.execute("DROP TABLE temp.pruned")
         path.unlink(missing_ok=True)
-
-
-def _move(file: Path, to: Path) -> None:
-    """Copy a file to its destination atomically, even if that is on another disk."""
-    to.parent.mkdir(parents=True, exist_ok=True)
-    with atomic_path(to, fsync=True) as temporary:
-        shutil.copyfile(file, temporary)
 
 
 def retention_of(resource: Resource | None) -> Retention | None:

@@ -30,14 +30,10 @@ def expand(text: str) -> str:
     that the statistical models examine.
     """
     text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
-    if "{analyzed_runs}" in text:
-        text = text.replace("{analyzed_runs}", f"({sql('analyzed_runs')})")
-    if "{all_runs}" in text:
-        text = text.replace("{all_runs}", f"({sql('all_runs')})")
-    if "{work}" in text:
-        text = text.replace("{work}", f"({sql('work')})")
-    if "{released_repeats}" in text:
-        text = text.replace("{released_repeats}", f"({sql('released_repeats')})")
+    for name in ("analyzed_runs", "all_runs", "work", "released_repeats"):
+        placeholder = "{" + name + "}"
+        if placeholder in text:
+            text = text.replace(placeholder, f"({sql(name)})")
     text = text.replace("{outcome}", f"coalesce(run_outcome, {OUTCOME_SQL})")
     return text.replace("{reason}", f"coalesce(reason_code, {REASON_SQL})")
 
