@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Final
 
-from analytics.findings import ANALYST
+from analytics.findings import ANALYST, resolved
 from analytics.models.detector import Signal
 from analytics.models.formatting import format_with_unit
 from engine.core.english import abridged_list
@@ -78,8 +77,7 @@ def _merge_gaps(
             }
             for gap in group:
                 if gap.id in still_open:
-                    note = "merged into a scheduler gap"
-                    yield replace(gap, state=FindingState.RESOLVED, by=ANALYST, note=note)
+                    yield resolved(gap, "merged into a scheduler gap")
 
 
 def _is_gap(finding: Finding) -> bool:

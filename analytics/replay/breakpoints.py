@@ -128,13 +128,9 @@ def stops(recording: Recording, point: Breakpoint) -> Sequence[int]:
 
 def _next_indexed_stop(recording: Recording, point: Breakpoint, cursor: int) -> int | None:
     """Return a breakpoint's next hit, if it can be found without evaluating each step."""
-    if point.on == "step":
-        return point.step if point.step > cursor else None
     if point.on == "condition":
         return None
-    numbers = (
-        recording.numbers_of_kind(point.kind) if point.on == "kind" else recording.numbers_of_errors
-    )
+    numbers = stops(recording, point)
     index = bisect_right(numbers, cursor)
     return numbers[index] if index < len(numbers) else None
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from analytics.replay.recording import Recording
 from analytics.replay.state import Step
@@ -30,17 +30,12 @@ CIRCUMSTANCES: Final = frozenset(
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Difference:
+class Difference(NamedTuple):
     """A field that differs between two recordings. A side that lacks the field is None."""
 
     field: str
     left: Any
     right: Any
-
-    def document(self) -> dict[str, Any]:
-        """Return the difference as a JSON-serializable dict."""
-        return {"field": self.field, "left": self.left, "right": self.right}
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,8 +83,8 @@ class Row:
             "right_offset_ms": self.right.offset_ms if self.right is not None else None,
             "slower_ms": self.slower_ms,
             "same": self.is_same,
-            "differences": [difference.document() for difference in self.differences],
-            "circumstances": [difference.document() for difference in self.context_differences],
+            "differences": [difference._asdict() for difference in self.differences],
+            "circumstances": [difference._asdict() for difference in self.context_differences],
         }
 
 
@@ -243,13 +238,9 @@ def parse_json_body(body: str) -> Any:
 
 
 def _outcome_row(left: Recording, right: Recording, number: int) -> Row:
-    left_attempt, right_attempt = left.attempt(number), right.attempt(number)
-    differences = []
-    if left_attempt.outcome != right_attempt.outcome:
-        differences.append(Difference("outcome", left_attempt.outcome, right_attempt.outcome))
-    if left_attempt.error != right_attempt.error:
-        differences.append(Difference("error", left_attempt.error, right_attempt.error))
-    return Row(number, "outcome", None, None, tuple(differences))
+    attempts = left.attempt(number), right.attempt(number)
+    ours, theirs = ({"outcome": attempt.outcome, "error": attempt.error} for attempt in attempts)
+    return Row(number, "outcome", None, None, tuple(find_differences("", ours, theirs, 0)))
 
 
 def find_differences(path: str, left: Any, right: Any, depth: int) -> Iterator[Difference]:

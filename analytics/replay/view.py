@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import Any, Final
 
 from analytics.replay.recording import FACTS, Recording
@@ -93,10 +94,6 @@ def _of_step(name: str) -> Reader:
     return lambda view: getattr(view.step, name) if view.step is not None else None
 
 
-def _of_state(name: str) -> Reader:
-    return lambda view: getattr(view.state, name)
-
-
 def _of_execution(name: str) -> Reader:
     return lambda view: view.recording.execution.get(name)
 
@@ -106,7 +103,7 @@ OBJECTS: Final[Mapping[str, Mapping[str, Reader]]] = {
         name: _of_step(name)
         for name in ("number", "attempt", "kind", "at", "offset_ms", "elapsed_ms")
     },
-    "state": {name: _of_state(name) for name in _SCALAR_FIELDS}
+    "state": {name: attrgetter(f"state.{name}") for name in _SCALAR_FIELDS}
     | {
         "outcome": lambda view: view.outcome,
         "request": lambda view: view.request,

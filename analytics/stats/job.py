@@ -47,7 +47,7 @@ class JobStatistics:
 
 def job_statistics(week: Sequence[HourOfWeek], latest: Runs) -> JobStatistics:
     """Compute a job's statistics from its hour-of-week totals and its most recent runs."""
-    good = ~latest.failed & ~np.isnan(latest.duration_ms)
+    good = latest.succeeded
     days = (latest.at_us[good] - latest.at_us[0]) / DAY_US if len(latest) else np.array([])
     rates = rolling_rate(latest.failed, ROLLING_RUNS)
     has_rate = ~np.isnan(rates)

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_local_day
+from analytics.models.frequency import usual_gap_us
 from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_more
 from analytics.stats.hours import hours_of_week
@@ -99,8 +100,7 @@ class _HourFailureRate:
 
 
 def _runs_a_day(runs: Runs) -> int:
-    gap_us = float(np.median(np.diff(runs.at_us))) if len(runs) > 1 else DAY_US
-    return max(1, round(DAY_US / max(1.0, gap_us)))
+    return max(1, round(DAY_US / max(1.0, usual_gap_us(runs))))
 
 
 def _worst_hour(
