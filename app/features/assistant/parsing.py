@@ -29,18 +29,6 @@ class UnclearPhrase(Exception):
 class UnknownWords(UnclearPhrase):
     """A phrase contains words that match no parsing rule. A language model may know them."""
 
-    def __init__(
-        self,
-        question: str,
-        remainder: str = "",
-        choices: tuple[str, ...] = (),
-        *,
-        example: str = "",
-    ):
-        super().__init__(question, choices, example=example)
-        self.remainder = remainder
-        """The phrase from its first unknown word on."""
-
 
 class ParsedSchedule(NamedTuple):
     """The schedule parsed from a phrase. What the phrase does not mention is empty.
