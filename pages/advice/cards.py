@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, cast
 
 import streamlit as st
@@ -76,8 +75,7 @@ def group_card(console: Console, rows: list[types.RankedRecommendation]) -> None
         if own and st.button(
             f"Apply to {counted(len(own), 'job')}", icon=":material/check:", key=name
         ):
-            _carry_out(
-                console,
+            console.submit(
                 name,
                 lambda key: [
                     jobs.apply_recommendations(
@@ -132,8 +130,7 @@ def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> No
             help="Saves a new version of the job. You can undo it.",
         ):
             st.session_state[JUST_APPLIED] = job_id
-            _carry_out(
-                console,
+            console.submit(
                 f"apply_{name}",
                 lambda key: jobs.apply_recommendations(
                     job_id, part=cast(Any, part), if_match=row["version"], idempotency_key=key
@@ -142,8 +139,7 @@ def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> No
             )
     label = "Restore" if row["dismissed"] else "Dismiss"
     if st.button(label, type="tertiary", key=f"{label}_{name}"):
-        _carry_out(
-            console,
+        console.submit(
             f"{label}_{name}",
             lambda key: jobs.dismiss_recommendation(
                 job_id, part=part, undo=row["dismissed"], idempotency_key=key
@@ -175,8 +171,7 @@ def trial_button(
                 "schedule": "" if hours and written == schedule else written,
                 "hours": hours,
             }
-            _carry_out(
-                console,
+            console.submit(
                 f"{name}_{request}",
                 lambda key: console.client.jobs.start_trial(
                     job_id, request, if_match=version, idempotency_key=key
@@ -208,17 +203,11 @@ def applied_card(console: Console, row: types.AppliedRecommendation) -> None:
         if may_undo and st.button(
             "Undo", icon=":material/undo:", key=subject_key(f"advice_undo_{job_id}", row["version"])
         ):
-            _carry_out(
-                console,
+            console.submit(
                 name,
                 lambda key: console.client.jobs.roll_back(job_id, before, idempotency_key=key),
                 f"Rolled back to version {before}",
             )
-
-
-def _carry_out(console: Console, name: str, call: Callable[[str], object], message: str) -> None:
-    if console.carry_out(name, call, message) is not None:
-        st.rerun()
 
 
 def sentence(text: str) -> str:

@@ -272,8 +272,11 @@ def _lift_button(console: Console, hold: types.Hold) -> None:
     name = hold["name"]
 
     def lift() -> None:
-        act = partial(console.client.holds.delete, name)
-        console.submit(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
+        console.submit(
+            f"lift_{name}",
+            lambda key: console.client.holds.delete(name, idempotency_key=key),
+            "Lifted",
+        )
 
     effect = (
         f"The data held by **{plain(name)}** will expire under the normal retention rules again."

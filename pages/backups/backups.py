@@ -76,7 +76,11 @@ def _backup_card(
         restore_command(spec)
         with st.container(horizontal=True, vertical_alignment="center"):
             if st.button("Back up now", icon=":material/backup:", key=f"backup_now_{name}"):
-                _back_up(console, name)
+                console.submit(
+                    f"backup_{name}",
+                    lambda key: console.client.backups.run(name, idempotency_key=key),
+                    "A full snapshot is being taken and verified",
+                )
             edit_link(console, "backup", name)
 
 
@@ -84,14 +88,6 @@ def _describe_schedule(spec: types.Backup) -> str:
     daily_at = spec.get("daily_at")  # older nodes do not have the field
     when = f"daily at {daily_at} ({spec['timezone']})" if daily_at else f"every {spec['every']}"
     return f"full snapshot {when} · retained for {spec['keep']}"
-
-
-def _back_up(console: Console, name: str) -> None:
-    console.submit(
-        f"backup_{name}",
-        lambda key: console.client.backups.run(name, idempotency_key=key),
-        "A full snapshot is being taken and verified",
-    )
 
 
 @st.fragment(run_every="2s", key="first_backup")

@@ -15,12 +15,11 @@ from app.console.widgets.layout import confirm_button
 
 def location_error(console: Console, name: str, error: str, take_over: Callable[..., Any]) -> None:
     def confirmed() -> None:
-        if console.carry_out(
+        console.submit(
             f"take_over_{name}",
             lambda key: take_over(name, idempotency_key=key),
             "This cluster now owns the location, and resumes writing shortly",
-        ):
-            st.rerun()
+        )
 
     if error:
         st.markdown(f":red[{plain(error)}]")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -87,10 +87,9 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
     edit = f"edit in {conflict['region']}"
     with card(plain(f"{kind} {ref}"), "", key="conflict"):
         if conflict["edit"] is None or conflict["present"] is None:
-            st.markdown(
-                f"The {plain(edit)} {_edit_verb(conflict['edit'])} this resource. "
-                f"It currently {_state(conflict)}."
-            )
+            verb = "deleted" if conflict["edit"] is None else "kept"
+            state = "does not exist" if conflict["present"] is None else "exists"
+            st.markdown(f"The {plain(edit)} {verb} this resource. It currently {state}.")
         elif not conflict["fields"]:
             st.markdown("Both versions are now identical.")
         else:
@@ -110,14 +109,6 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
             _button(console, conflict, "Keep current version", "present")
         with take:
             _button(console, conflict, f"Apply the {edit}", "edit")
-
-
-def _edit_verb(edit: Any) -> str:
-    return "deleted" if edit is None else "kept"
-
-
-def _state(conflict: types.RegionConflict) -> str:
-    return "does not exist" if conflict["present"] is None else "exists"
 
 
 def _button(

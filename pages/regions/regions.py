@@ -64,31 +64,25 @@ def render(console: Console) -> None:
 @st.fragment(run_every=PACE, key="regions_live")
 def _live(console: Console) -> None:
     """Show the region states and job placements, which change when a region is lost."""
-    if regions := _regions(console):
-        _jobs(console, regions)
-
-
-def _regions(console: Console) -> list[str]:
-    """Show the state of all regions, and return their names."""
     try:
         response = console.client.regions.states()
     except Unreachable as error:
         unreachable(error)
-        return []
+        return
     except ApiError as error:  # there is no leader, so no node is in contact with the other regions
         show_error(error)
-        return []
+        return
     regions = response["regions"]
     if not regions:
         _how_to_join()
-        return []
+        return
     _notices(console, response)
     spec = world([{**region, "state": _state(region)} for region in regions])
     if spec:
         summary = ", ".join(f"{region['region']} is {_state(region)}" for region in regions)
         st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {summary}")
     _table(console, regions)
-    return [region["region"] for region in regions]
+    _jobs(console, [region["region"] for region in regions])
 
 
 def _state(region: types.RegionStatus) -> str:

@@ -82,12 +82,11 @@ def render(console: Console) -> None:
 
 
 def _rotate_key(console: Console) -> None:
-    if console.carry_out(
+    console.submit(
         "rotate_key",
         lambda key: console.client.secrets.rotate_encryption_key(idempotency_key=key),
         "The key was rotated. Copy secrets.key from a node again",
-    ):
-        st.rerun()
+    )
 
 
 def _vaults(console: Console) -> None:

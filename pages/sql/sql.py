@@ -87,7 +87,6 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
         with toolbar:
             _buttons(console, sql, values, query, is_submitted=is_submitted)
         if REQUEST in st.session_state:
-            _progress(console)
             _outcome(console)
         elif not query:
             library.sample_queries(saved)
@@ -271,12 +270,6 @@ def _is_finished(request: dict[str, Any]) -> bool:
     return "answer" in request or "error" in request
 
 
-def _progress(console: Console) -> None:
-    request = st.session_state.get(REQUEST)
-    if request is not None and not _is_finished(request):
-        _running(console)
-
-
 @st.fragment(run_every="1s")
 def _running(console: Console) -> None:
     request = st.session_state[REQUEST]
@@ -289,8 +282,9 @@ def _running(console: Console) -> None:
 
 
 def _outcome(console: Console) -> None:
-    request = st.session_state.get(REQUEST)
-    if request is None or not _is_finished(request):
+    request = st.session_state[REQUEST]
+    if not _is_finished(request):
+        _running(console)
         return
     error = request.get("error")
     if isinstance(error, ApiError):

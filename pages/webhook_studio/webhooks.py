@@ -90,12 +90,11 @@ def destructive_actions(console: Console, name: str, request_bin: types.Bin) -> 
             st.rerun()
 
     def renew() -> None:
-        if console.carry_out(
+        console.submit(
             f"renew_{name}",
             lambda key: console.client.bins.renew_address(name, idempotency_key=key),
             f"{plain(name)} has a new URL",
-        ):
-            st.rerun()
+        )
 
     confirm_button(
         "Clear",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -228,20 +227,20 @@ def _approval_form(
     step = workflow["id"], run["id"], name
     buttons = st.container(horizontal=True)
     if buttons.button("Approve", type="primary", key=subject_key("approve_step", step)):
-        _submit(
-            console,
+        console.submit(
             f"Approve_{run['id']}_{name}",
             lambda key: console.client.workflows.approve_step(
                 *step, {"note": note}, idempotency_key=key
             ),
+            "Done",
         )
     if buttons.button("Reject", key=subject_key("reject_step", step)):
-        _submit(
-            console,
+        console.submit(
             f"Reject_{run['id']}_{name}",
             lambda key: console.client.workflows.reject_step(
                 *step, {"note": note}, idempotency_key=key
             ),
+            "Done",
         )
 
 
@@ -263,7 +262,7 @@ def _actions(
                 "Cancel",
                 identity,
                 f"Unfinished steps are cancelled. {effect}.",
-                partial(_submit, console, f"cancel_{identity}", cancel),
+                partial(console.submit, f"cancel_{identity}", cancel, "Done"),
                 ":material/stop_circle:",
             )
         return
@@ -276,7 +275,3 @@ def _actions(
 
 def _is_resumable_once_ended(run: types.WorkflowRun) -> bool:
     return run["status"] != "success" and not run.get("resumed_as")
-
-
-def _submit(console: Console, name: str, action: Callable[[str], types.WorkflowRun]) -> None:
-    console.submit(name, action, "Done")
