@@ -212,20 +212,20 @@ class _Parser:
     # ---- rules ----------------------------------------------------------------------------------
 
     def _or(self) -> Reader:
-        return self._logical(self._and, "or", any)
-
-    def _and(self) -> Reader:
-        return self._logical(self._not, "and", all)
-
-    def _logical(
-        self, rule: Callable[[], Reader], keyword: str, combine: Callable[[Iterator[Any]], bool]
-    ) -> Reader:
-        parts = [rule()]
-        while self._take(keyword):
-            parts.append(rule())
+        parts = [self._and()]
+        while self._take("or"):
+            parts.append(self._and())
         if len(parts) == 1:
             return parts[0]
-        return lambda view: combine(part(view) for part in parts)
+        return lambda view: any(part(view) for part in parts)
+
+    def _and(self) -> Reader:
+        parts = [self._not()]
+        while self._take("and"):
+            parts.append(self._not())
+        if len(parts) == 1:
+            return parts[0]
+        return lambda view: all(part(view) for part in parts)
 
     def _not(self) -> Reader:
         if self._take("not") is None:
@@ -300,8 +300,7 @@ class _Parser:
         if following.kind == "name" and following.position == token.position + len(token.text):
             reason = f"{following.text!r} cannot directly follow a number"
             raise ExpressionError(following.position, reason, "no units: offset_ms > 1500")
-        is_integer = token.text.isdigit() and len(token.text) < 20
-        value = _bounded(int(token.text) if is_integer else float(token.text))
+        value = _bounded(float(token.text) if "." in token.text else _parse_number(token.text))
         if value is None:
             raise ExpressionError(token.position, "is too large a number", "below 1e308")
         return value
@@ -480,8 +479,19 @@ def _arithmetic(sign: _Token, left: Any, right: Any) -> Any:
 def _bounded(value: float) -> float | None:
     """Convert very large integers to floats, and return None if the number is not finite."""
     if isinstance(value, int) and abs(value) > EXACT_MAX:
-        value = float(value)
+        value = _as_decimal(value)
     return value if math.isfinite(value) else None
+
+
+def _as_decimal(value: int) -> float:
+    try:
+        return float(value)
+    except OverflowError:
+        return math.inf
+
+
+def _parse_number(text: str) -> float:
+    return int(text) if text.isdigit() and len(text) < 20 else float(text)
 
 
 def _is_number(value: Any) -> bool:

@@ -41,7 +41,9 @@ def timing_document(
         "dst": spec.dst.value,
         "calendar": spec.calendar,
         "on_closed": spec.on_closed.value,
-        "words": explain(spec.timing, job.id, with_offset=not spec.runs_elsewhere)
+        "words": explain(
+            spec.timing, job.id, with_offset=not spec.runs_elsewhere, at_boot=spec.has_machine
+        )
         + _describe_calendar_rule(job)
         + _describe_window(job),
         "next": next_fires(job, fires, now_us, count, view),

@@ -236,6 +236,7 @@ def refuse(text: str, code: int = REFUSED) -> NoReturn:
 
 def confirm(question: str, *, yes: bool) -> None:
     """Exit unless the user agrees, or has passed `--yes`."""
+    sys.stdout.flush()
     try:
         if not yes:
             typer.confirm(question, abort=True, err=True)

@@ -18,7 +18,13 @@ SET_BY_CHRONOS: Final = frozenset(
 
 def as_written(resource: Mapping[str, Any]) -> dict[str, Any]:
     """Return only the fields of a resource that users set, without defaults or metadata."""
-    fields = {"kind", "id", "name", "namespace", *resource["set_by"]}
+    fields = {
+        "kind",
+        "id",
+        "name",
+        "namespace",
+        *resource.get("set_by", resource.keys() - SET_BY_CHRONOS),
+    }
     return {name: value for name, value in resource.items() if name in fields}
 
 

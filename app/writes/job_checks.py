@@ -17,7 +17,7 @@ def why_cannot_run(view: View, spec: JobSpec, node: Machine | None) -> str:
         return ""
     if not spec.labels:
         refusal = node.refusal(spec.target.options) if node else ""
-        return refusal and f"this node {refusal}"
+        return refusal and f"this node {refusal}, or give the job the host of a worker"
     workers = [worker for worker in view.workers() if worker.serves(spec) and not worker.is_lost]
     for worker in workers:
         if not worker.machine:

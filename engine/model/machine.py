@@ -1,4 +1,4 @@
-"""What a node or worker knows about the machine on which it runs commands."""
+"""The description of a machine on which a node or worker runs commands."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Machine(Struct, frozen=True, kw_only=True):
     def refusal(self, options: Mapping[str, Any]) -> str:
         """Return why the machine would not run a command with these options, or ""."""
         if (mode := options.get("mode", "host")) not in self.modes:
-            return f"runs no commands in mode {mode}; start it with --commands {mode}"
+            return f"runs no commands in mode {mode}; add that to dispatcher.commands.modes"
         user = options.get("user")
         if user and mode == "host" and {user, "*"}.isdisjoint(self.users):
             return f"runs no commands as {user}; start it as root, and add {user} to its users"

@@ -6,14 +6,18 @@ follows its `missed_run_policy` while its machine is away, and has that machine'
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import Final
+
+from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job, MissedRunPolicy
+from engine.model.machine import Machine
 from engine.model.runs.execution import Execution, Trigger
 from engine.state.state import State
-from engine.state.worker_registry import Worker, describe_worker
+from engine.state.worker_registry import Worker
 from engine.timing.parse import is_reboot
 
 RESTART_US: Final = 10 * SECOND_US
@@ -42,9 +46,30 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
         other.trigger is Trigger.SCHEDULE and other.scheduled_us > run.scheduled_us
         for other in runs
     )
-    if is_superseded or (limit_us and at - run.due_us > limit_us):
-        return f"missed: {describe_worker(spec.labels)} was away (missed_run_policy {policy})"
+    is_late = limit_us and at - run.due_us > limit_us and not _spans_restart(state, job, run, at)
+    if is_superseded or is_late:
+        return f"missed: its machine was away (missed_run_policy {policy})"
     return ""
+
+
+def _spans_restart(state: State, job: Job, run: Execution, at: Instant) -> bool:
+    """Return whether a run came due while its worker was stopping, and that is or may be back."""
+    recently_stopped = takewhile(
+        lambda worker: at - worker.heard_us <= RESTART_US, reversed(state.workers.stopped.values())
+    )
+    return any(
+        (worker.first_since_us or worker.since_us) <= run.due_us
+        and not worker.is_silent(at)
+        and worker.serves(job.spec)
+        for worker in (*state.workers.known.values(), *recently_stopped)
+    )
+
+
+def on_machine(worker: Worker, machine: Machine, earlier: Worker | None) -> Worker:
+    """Return a new worker process with its machine, and note if it is a quick restart."""
+    if earlier and worker.since_us - earlier.heard_us <= RESTART_US:
+        worker = structs.replace(worker, first_since_us=earlier.first_since_us or earlier.since_us)
+    return structs.replace(worker, machine=machine)
 
 
 def jobs_due_at_boot(state: State, worker: Worker, earlier: Worker | None) -> tuple[JobId, ...]:

@@ -35,6 +35,7 @@ class Worker(Record, frozen=True, kw_only=True):
         others: if set, the key may run jobs of all namespaces except `namespaces`.
         is_borrowed: its name was reserved for another key's stopped worker when it registered.
             That worker gets the name back if it returns before the reservation expires.
+        first_since_us: after quick restarts, when the first of its processes registered.
     """
 
     name: str
@@ -52,6 +53,7 @@ class Worker(Record, frozen=True, kw_only=True):
     others: bool = True
     is_borrowed: bool = False
     machine: Machine | UnsetType = UNSET
+    first_since_us: Instant | UnsetType = UNSET
 
     @property
     def scope(self) -> NamespaceSet:

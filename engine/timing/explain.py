@@ -64,7 +64,9 @@ class _DayPhrase(NamedTuple):
     ending: str
 
 
-def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
+def explain(
+    timing: Timing, key: str = "", *, with_offset: bool = True, at_boot: bool = False
+) -> str:
     """Return one sentence, without a full stop, that says when a schedule fires.
 
     >>> explain(Timing(text="25 2 * * 1-5", timezone="Europe/Berlin"))
@@ -73,6 +75,7 @@ def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
     Args:
         timing: the schedule as the user wrote it.
         key: the job's id, if there is one. Values derived from it, such as `H`, are shown resolved.
+        at_boot: whether `@reboot` refers to the machine of a worker.
         with_offset: whether to say where in its interval an `@every` schedule fires. This does
             not apply to a heartbeat job, whose pings decide that.
 
@@ -82,7 +85,7 @@ def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
     key = timing.seed or key
     schedule = schedule_of(timing, key)
     if is_reboot(timing.text):
-        return f"Each time Chronos starts{_bounds(timing)}"
+        return f"Each time {'its machine boots' if at_boot else 'Chronos starts'}{_bounds(timing)}"
     if isinstance(schedule, Never):
         return "Only when it is asked to run"
     if timing.starts_us is not None or timing.ends_us is not None:

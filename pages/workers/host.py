@@ -37,7 +37,12 @@ def show_host(console: Console, host: str) -> None:
             period = time_range_control(console, "24h")
             for column, measure in zip(st.columns(2), ("duration", "cpu"), strict=True):
                 with column:
-                    view = RunView(jobs=ids, measure=measure, statistic="total", by="job")
+                    view = RunView(
+                        jobs=ids,
+                        measure=measure,
+                        statistic="total",
+                        by="job" if measure == "duration" else "",
+                    )
                     view_chart(console, ChartSpec(view, period), key=f"host_{measure}")
     jobs = JobList(console, {"host": host})
     table(
@@ -70,7 +75,7 @@ def worker_table(console: Console, workers: list[types.Worker]) -> None:
             "Runs as",
             lambda worker: lines(
                 ", ".join(worker.get("users", ())).replace("*", "any user"),
-                ", ".join(worker.get("modes", ())),
+                ", ".join(f"{mode} mode" for mode in worker.get("modes", ())),
             ),
             is_minor=True,
         ),

@@ -31,8 +31,7 @@ getting-started/migrate-from-crontab:
     crontab -l: cat user
     /etc/crontab: root/etc/crontab
   skip:
-    chronos: &journey tests/features/imports/test_adoption_cluster.py runs these commands
-    login: *journey
+    login: &journey tests/features/imports/test_adoption_cluster.py runs these commands
     cron adopt: *journey
     cron restore: *journey
 getting-started/tutorial:

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
+from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
@@ -34,7 +35,8 @@ def add(
     ] = None,
     url: Annotated[str, typer.Option(help="Call this URL instead of running a command.")] = "",
     host: Annotated[
-        str, typer.Option(help="Run the command on this host's worker, instead of the leader.")
+        str,
+        typer.Option(help="The command's host. Defaults to this machine's worker, or the leader."),
     ] = "",
     user: Annotated[str, typer.Option(help="Run the command as this user.")] = "",
     directory: Annotated[
@@ -74,12 +76,15 @@ def add(
         if not directory and any(word.startswith(("./", "../")) for word in run.split()[:2]):
             print_warning("the command starts in its user's home; set another with --directory")
     with connected(context) as client:
+        if command and not host:
+            fields["host"] = host = local_host(client)
         document: Any = {
             key: value for key, value in (fields | _timing(schedule, zone)).items() if value
         }
         job: Any = client.jobs.create(document, dry_run=dry_run)
         timing: Any = job if dry_run else client.jobs.next_fires(job["id"], count=1)
     verb = "would be added" if dry_run else "added"
+    verb += f" on {host or 'the leader'}" if command else ""
     lines = [f"{job['namespace']}/{job['name']} {verb}: {timing['words']}"]
     show(job, output, lines + [f"next run: {fire['local']}" for fire in timing["next"][:1]])
 

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
 from app.cli.files import encoding
+from app.cli.local_host import local_host
 from app.cli.options import DryRun, Yes
 from app.cli.output import Output, write
 from app.cli.session import confirm, connected, print_notice, refuse
 from app.client.api import ApiClient
+from app.client.policy_warnings import collect_warnings
 from app.config.environment import machine_name
-from app.config.machine import boot_id, machine_timezone, uses_cronie
-from app.features.imports.cron_switch import CronService, check_clock, switch
+from app.config.machine import machine_timezone, uses_cronie
+from app.features.imports.cron_switch import CronService, check_clock, mark_boot_as_seen, switch
 from app.features.imports.crontab_files import read_crontabs
 from app.features.imports.crontab_report import IMPORTED
 from app.features.imports.crontab_upload import CrontabResult, print_report, send_crontabs
@@ -22,6 +25,7 @@ from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.importer import ImportOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import REFUSED
+from app.sdk.chronos_client.errors import ApiError, Unreachable
 from engine.core.english import counted
 
 app = typer.Typer(help="Take over this server's crontabs, or give them back.", no_args_is_help=True)
@@ -29,6 +33,7 @@ app = typer.Typer(help="Take over this server's crontabs, or give them back.", n
 Host = Annotated[
     str, typer.Option(help="The label host of this machine's worker. By default, it is found.")
 ]
+Root = Annotated[Path, typer.Option(help="The machine's root directory.")]
 Stop = Annotated[str, typer.Option(help="Without systemd, the shell command that stops cron.")]
 Start = Annotated[str, typer.Option(help="Without systemd, the shell command that starts cron.")]
 
@@ -40,7 +45,7 @@ def adopt(
     namespace: Annotated[
         str, typer.Option("--namespace", "-n", help="Namespace of the jobs.")
     ] = "default",
-    root: Annotated[Path, typer.Option(help="The machine's root directory.")] = Path("/"),
+    root: Root = Path("/"),
     timezone: Annotated[
         str, typer.Option(help="The machine's time zone, if it cannot be read.")
     ] = "",
@@ -50,6 +55,10 @@ def adopt(
     mail: Annotated[
         str, typer.Option(help="Create the channel `mail`, with smtp://HOST:PORT?to=ADDRESS.")
     ] = "",
+    removed: Annotated[
+        Literal["keep", "disable"] | None,
+        typer.Option(help="What to do with enabled jobs whose lines are gone."),
+    ] = None,
     stop_command: Stop = "",
     start_command: Start = "",
     dry_run: DryRun = False,
@@ -63,10 +72,8 @@ def adopt(
     if not (zone := timezone or machine_timezone(root)):
         refuse("the time zone cannot be read from etc/localtime; name it with --timezone")
     with connected(context, patience_s=60, confirmed=True) as client:
-        host = _own_host(client, host)
-        if mail:
-            channel = {"kind": "channel", "name": "mail", "namespace": namespace, "address": mail}
-            client.apply_documents({"documents": [channel]}, dry_run=dry_run)
+        host = local_host(client, host) or local_host(client, machine_name())
+        _save_channel(client, mail, namespace, dry_run=True)
         options = ImportOptions(
             timezone=zone,
             place=JobPlacement(labels={"host": host}),
@@ -77,15 +84,17 @@ def adopt(
             ),
         )
         upload = read_crontabs(root, "", is_machine=True)
-        preview = send_crontabs(client, upload, options, dry_run=True)
+        with collect_warnings() if mail else nullcontext():  # its channel does not exist yet
+            preview = send_crontabs(client, upload, options, dry_run=True)
         print_report(preview, Output.TABLE)
         _check(preview, include_ignored=include_ignored)
         check_clock(client)
         running = _enabled_jobs(client, host)
-    if stray := sorted(running - {row["job"] for row in preview.rows}):
+    stray = sorted(running - {row["job"] for row in preview.rows})
+    if stray and not removed:
         refuse(
             f"these jobs of {host} have no line any more, or are in another namespace: "
-            f"{', '.join(stray)}; disable them first"
+            f"{', '.join(stray)}; pass --removed keep, or --removed disable"
         )
     cron = CronService.find(stop_command, start_command)
     is_adopted = bool(running) and cron.is_running is False
@@ -99,11 +108,25 @@ def adopt(
     with connected(context, patience_s=60, confirmed=True) as client:
         if read_crontabs(root, "", is_machine=True) != upload:
             refuse("a crontab has changed since the preview; repeat the command")
+        _save_channel(client, mail, namespace, dry_run=False)
         result = send_crontabs(client, upload, options, dry_run=False)
         _check(result, include_ignored=include_ignored)
-        # Once the machine is adopted, a job is disabled only because a user wants that.
-        rows = [row for row in result.rows if row["outcome"] == IMPORTED or not is_adopted]
-        switch(client, sorted({row["job"] for row in rows} - {None, *running}), cron, to_cron=False)
+        disabled = {row["job"] for row in result.rows} - {None, *running}
+        new = {row["job"] for row in result.rows if row["outcome"] == IMPORTED}
+        # Once the machine is adopted, a user may have disabled a job on purpose.
+        left = sorted(disabled - new) if is_adopted else []
+        switch(
+            client,
+            sorted(disabled - {*left}),
+            stray if removed == "disable" else [],
+            cron,
+            to_cron=False,
+        )
+    if left:
+        refuse(
+            "the other lines run, but these have disabled jobs; remove those lines, or run: "
+            f"chronosctl job enable {' '.join(left)}"
+        )
     write(f"Chronos runs the jobs of {host}, and cron is off. To go back: chronosctl cron restore")
 
 
@@ -111,6 +134,7 @@ def adopt(
 def restore(
     context: typer.Context,
     host: Host = "",
+    root: Root = Path("/"),
     stop_command: Stop = "",
     start_command: Start = "",
     dry_run: DryRun = False,
@@ -119,7 +143,16 @@ def restore(
     """Disable the jobs that came from this server's crontabs, and switch cron on again."""
     cron = CronService.find(stop_command, start_command)
     with connected(context, confirmed=True) as client:
-        host = _own_host(client, host)
+        try:
+            host = local_host(client, host) or local_host(client, machine_name())
+        except (ApiError, Unreachable):
+            print_notice(
+                "to go back without the cluster, stop the worker first, or lines will run twice:\n"
+                "  systemctl disable --now chronos-worker\n"
+                f"  touch /run/crond.reboot /run/cron.reboot && {cron.start}\n"
+                "then repeat this command before you start the worker again"
+            )
+            raise
         if not client.jobs.list(tag=_tags(host), limit=1).first()["total"]:
             refuse(f"no job came from the crontabs of {host}; name this machine with --host")
         check_clock(client)
@@ -129,22 +162,16 @@ def restore(
         if dry_run:
             return
         confirm("Give them back to cron?", yes=yes)
-        switch(client, jobs, cron, to_cron=True)
+        if client.jobs.list(tag=_tags(host), enabled=True, q="@reboot").first()["total"]:
+            mark_boot_as_seen(root)
+        switch(client, [], jobs, cron, to_cron=True)
     write(f"cron runs the crontabs of {host} again")
 
 
-def _own_host(client: ApiClient, given: str) -> str:
-    """Return this machine's label `host`, and exit if the given one is another machine's."""
-    boots = {
-        worker["labels"]["host"]: worker.get("boot_id")
-        for worker in client.list_workers()["workers"]
-        if "host" in worker["labels"] and worker["state"] == "ready"
-    }
-    own = [host for host, boot in boots.items() if boot and boot == boot_id()]
-    host = given or (own[0] if len(own) == 1 else machine_name())
-    if boots.get(host) and host not in own:
-        refuse(f"the worker of {host} runs on another machine; run this command there")
-    return host
+def _save_channel(client: ApiClient, address: str, namespace: str, *, dry_run: bool) -> None:
+    if address:
+        channel = {"kind": "channel", "name": "mail", "namespace": namespace, "address": address}
+        client.apply_documents({"documents": [channel]}, dry_run=dry_run)
 
 
 def _tags(host: str) -> list[str]:
@@ -159,13 +186,13 @@ def _enabled_jobs(client: ApiClient, host: str) -> set[str]:
 def _check(result: CrontabResult, *, include_ignored: bool) -> None:
     """Exit unless every line would run as it does under cron."""
     problems = [
-        f"{row['file']}:{row['line']}: {row['obstacle'] or row['reason']}"
+        f"{row['file']}:{row['line']}: {row['obstacle'] or row['reason'] + '; fix or remove it'}"
         for row in result.rows
         if row["obstacle"] or row["outcome"] == REFUSED
     ]
     ignored = {job.line.file for job in result.source_jobs if job.line and job.may_be_ignored}
     problems += [
-        f"{file}: cron may ignore this file; fix it, remove it or pass --include-ignored"
+        f"{file}: cron may ignore this file or its CRON_TZ; fix that, or pass --include-ignored"
         for file in sorted(ignored)
         if not include_ignored
     ]

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from datetime import datetime
 from functools import partial
+from pathlib import Path
 from typing import Final, NamedTuple
 
 import typer
@@ -104,18 +105,32 @@ def _enable(client: ApiClient, name: str) -> None:
         )
 
 
-def switch(client: ApiClient, jobs: Sequence[str], cron: CronService, *, to_cron: bool) -> None:
+def mark_boot_as_seen(root: Path) -> None:
+    """Keep Debian's cron and cronie from running the `@reboot` lines again in this boot."""
+    try:
+        for name in ("crond.reboot", "cron.reboot"):
+            (root / "run" / name).touch()
+    except OSError as error:
+        refuse(f"cron would repeat its @reboot lines ({error}); run this command as root")
+
+
+def switch(
+    client: ApiClient,
+    enable: Sequence[str],
+    disable: Sequence[str],
+    cron: CronService,
+    *,
+    to_cron: bool,
+) -> None:
     """Switch the jobs and then cron. If a step fails, undo all of them and exit."""
     steps: list[tuple[Callable[[], object], Callable[[], object]]] = [
-        (partial(client.jobs.disable, job), partial(client.jobs.enable, job))
-        if to_cron
-        else (partial(_enable, client, job), partial(client.jobs.disable, job))
-        for job in jobs
+        *((partial(_enable, client, job), partial(client.jobs.disable, job)) for job in enable),
+        *((partial(client.jobs.disable, job), partial(client.jobs.enable, job)) for job in disable),
     ]
     stop, start = partial(_run, cron.stop), partial(_run, cron.start)
     if cron.is_running is not to_cron:
         steps.append((start, stop) if to_cron else (stop, start))
-    if not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
+    if steps and not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
         wait_s = (EARLIEST_S - _now_s()) % 60
         print_notice(f"waiting {wait_s:.0f} s, to switch between two of cron's minutes")
         time.sleep(wait_s)
@@ -129,7 +144,7 @@ def switch(client: ApiClient, jobs: Sequence[str], cron: CronService, *, to_cron
             if _now_s() > minute_s + DEADLINE_S:
                 raise SwitchFailed("it took too long to end within the minute")
     except _FAILURES as error:
-        outcome = _undo(undo, "Chronos" if to_cron else "cron")
+        outcome = _undo(undo, "Chronos" if to_cron or cron.is_running is False else "cron")
         if _now_s() >= minute_s + 60:
             outcome += "; a minute began meanwhile, so check its runs"
         refuse(f"the switch failed: {str(error) or 'it was interrupted'}\n{outcome}")

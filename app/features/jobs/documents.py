@@ -61,7 +61,12 @@ def add_recent_runs(
         if short := [job_id for job_id, found in runs.items() if len(found) < most]:
             runs |= _latest_runs(services, short, most, since_us)
     for job, entry in zip(jobs, listed, strict=True):
-        entry["words"] = explain(job.spec.timing, job.id, with_offset=not job.spec.runs_elsewhere)
+        entry["words"] = explain(
+            job.spec.timing,
+            job.id,
+            with_offset=not job.spec.runs_elsewhere,
+            at_boot=job.spec.has_machine,
+        )
         entry["recent_runs"] = runs[job.id]
 
 

@@ -202,7 +202,7 @@ class JobDocument(ResponseModel):
     its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[Annotated[bool | str, Field(default=False)]]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[

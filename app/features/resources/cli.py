@@ -296,7 +296,7 @@ def job_schema() -> str:
     rules = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "additionalProperties": False,
-        "anyOf": [{"required": [name]} for name in ("command", "url", "webhook", "dispatch")],
+        "oneOf": [{"required": [name]} for name in ("command", "url", "webhook", "dispatch")],
     }
     return json.dumps(schema | rules, indent=1)
 

@@ -5,7 +5,7 @@ import re
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("executions", "jobs", "logs"),
+    requires=("executions", "logs"),
     routes=(
         Routes(
             "callbacks_api:router",

@@ -3141,7 +3141,7 @@ class EditedJob(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4585,7 +4585,7 @@ class Job(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4732,7 +4732,7 @@ class JobDocument(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4887,7 +4887,7 @@ class JobOptions(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5459,7 +5459,7 @@ class ListedJob(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -11904,7 +11904,7 @@ class Workflow(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12049,7 +12049,7 @@ class WorkflowDocument(TypedDict):
     while its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
     """
     mail_output: NotRequired[bool | str]
-    """Who gets what a run prints: email addresses, or true for the job's alert channels."""
+    """The recipients of a run's output: email addresses, or true for the job's alert channels."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]

@@ -13,7 +13,9 @@ GUARD_STATUS: Final = 199
 _WORDS: Final = (
     r"""(?:[^;&|\n'"`#(){}\\]|\\.|>&\d|'[^']*'|"[^"\\]*"|`[^`]*`|\$\([^()]*\)|\$\{\w+\})"""
 )
-_GUARD: Final = re.compile(rf"\s*((?:! )?(?:test|\[|command -v|which|type) {_WORDS}{{1,500}})&&")
+_GUARD: Final = re.compile(
+    rf"\s*((?:! )?(?:cd|(?:/usr)?(?:/bin/)?test|\[|command -v|which|type) {_WORDS}{{1,500}})&&"
+)
 _SHELLS: Final = ("/sh", "/bash", "/dash", "/ash", "/ksh", "/zsh")
 
 
@@ -27,6 +29,7 @@ def with_marked_guards(options: dict[str, Any]) -> dict[str, Any]:
     while options.get("shell", "/bin/sh").endswith(_SHELLS) and (guard := _GUARD.match(rest)):
         if guard[1].count("(") != guard[1].count(")"):  # the && is within a substitution
             break
-        marked += f"{{ {guard[1]} || (exit {GUARD_STATUS}); }} &&"
+        is_test = not guard[1].startswith("cd ")
+        marked += f"{{ {guard[1]} || (exit {GUARD_STATUS}); }} &&" if is_test else guard[0]
         rest = rest[guard.end() :]
     return options if "$?" in rest else options | {"run": marked + rest}

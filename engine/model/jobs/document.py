@@ -95,7 +95,7 @@ class Defaults:
     report_kinds: tuple[str, ...] = ()
     """The kinds of reports that a job may request. If empty, any kind is allowed."""
     machine: Machine | None = None
-    """What the node allows of the commands that name no worker, if that is known."""
+    """The modes and users of the commands that this node runs itself, if they are known."""
 
 
 _BUILT_IN = Defaults()

@@ -431,6 +431,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return tuple(sorted(f"{name}={value}" for name, value in labels.items()))
 
     @property
+    def has_machine(self) -> bool:
+        """Whether the job belongs to the machine of a worker."""
+        return self.as_cron and bool(self.labels)
+
+    @property
     def url(self) -> str:
         """The job's target address: a URL, "report:weekly", or "http:etl/name/run".
 

@@ -96,8 +96,7 @@ def _max_concurrent_starts(starts: Collection[NodeStarted]) -> int:
 
 
 def _runs_at_cluster_start(job: Job, started_us: Instant, now: Instant) -> bool:
-    has_machine = job.spec.as_cron and job.spec.labels
-    return runs_at_start(job, now) and job.created_at < started_us and not has_machine
+    return runs_at_start(job, now) and job.created_at < started_us and not job.spec.has_machine
 
 
 @evolves(NodeStarted)

@@ -23,7 +23,7 @@ from engine.model.runs.execution import (
 from engine.state import caps
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
-from engine.state.machines import jobs_due_at_boot
+from engine.state.machines import jobs_due_at_boot, on_machine
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import AttemptBegun
 from engine.state.messages.pings import RunReported
@@ -85,8 +85,6 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     )
     if context.rules.records_worker_namespaces:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
-    if context.rules.knows_machines:
-        fresh = structs.replace(fresh, machine=command.machine)
     existing = state.workers.known.get(command.worker)
     stopped = _stopped_worker(state, command.worker, context.at)
     if stopped and not _may_manage(stopped, fresh.scope, context):
@@ -105,6 +103,8 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     if existing is not None and existing.session != command.session:
         error = f"the worker {command.worker} began anew"
         yield from _lose(state, _runs_of(state, command.worker), error, context)
+    if context.rules.knows_machines and command.machine:
+        fresh = on_machine(fresh, command.machine, existing or stopped)
     if due := jobs_due_at_boot(state, fresh, existing or stopped):
         yield MachineBooted(at=context.at, jobs=due)
     yield WorkerJoined(worker=fresh)

@@ -42,7 +42,7 @@ UNFILTERED_MEMBERS = frozenset(
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
         *("identity", "identities", "rules"),
         # Like `fires_of`, for a job that the caller has already found:
-        *("handover", "calendar_handover", "move_to", "original_time"),
+        *("handover", "calendar_handover", "move_to", "original_time", "stalled_run"),
         *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
         *("members", "roster", "voter_count"),
         "erased_at",

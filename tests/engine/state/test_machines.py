@@ -90,3 +90,22 @@ def test_reboot_is_due_once_for_each_boot_of_its_own_machine():
     for session in ("s", ""):
         log.ok(DismissWorker(worker="w1", session=session))
     assert due_after("3", "2") == ["job_a"], "although the cluster has forgotten the worker"
+
+
+@pytest.mark.parametrize(("back_s", "is_run"), [(40, True), (60, False)])
+def test_a_run_that_is_due_while_the_worker_stops_survives_only_a_restart(back_s, is_run):
+    log, epoch = waiting(command(as_cron=True, missed_run_policy="ignore"))
+    log.now = 5 * SECOND
+    join(log)
+    run = fire(log, epoch)
+    log.now = 35 * SECOND
+    log.ok(DismissWorker(worker="w1", session="s1"))
+    log.now = back_s * SECOND
+    view = View(log.state, threading.RLock())
+    assert (view.obstacle(view.execution(run), log.now) is None) is is_run
+    log.ok(
+        RegisterWorker(
+            worker="w1", session="s1", labels=("host=db1",), version="", places=1, machine=Machine()
+        )
+    )
+    assert claim(log) == [run] * is_run

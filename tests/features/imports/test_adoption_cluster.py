@@ -71,7 +71,7 @@ def test_three_servers_leave_cron_and_return_in_twelve_commands(new_host):  # no
         )
         wait_for_runs_by("chronos")
         wait_for(lambda: len(box.mails) >= len(hosts))
-        everywhere(restore + " --host {}")
+        everywhere(restore + " --root . --host {}")
         wait_for_runs_by("cron")
     time.sleep(3)  # in which a doubled run would start
     assert len(typed) <= 12

@@ -16,7 +16,7 @@ def adopt(run, tmp_path, monkeypatch):
     monkeypatch.setattr(cron_switch.signal, "signal", lambda *_: None)
     write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest\n")
     running = write(tmp_path / "running", "")
-    own_host = cron_cli._own_host
+    own_host = cron_cli.local_host
 
     def adopt(users=("*",), stop=f"rm {running}"):
         def register(client, host):
@@ -25,7 +25,7 @@ def adopt(run, tmp_path, monkeypatch):
             client.request("PUT", "/api/v1/workers/web1", document=worker)
             return own_host(client, host)
 
-        monkeypatch.setattr(cron_cli, "_own_host", register)
+        monkeypatch.setattr(cron_cli, "local_host", register)
         commands = ("--stop-command", stop, "--start-command", f"touch {running}")
         result = run("cron", "adopt", "--root", str(tmp_path), "--host", "web1", "--yes", *commands)
         is_adopted = result.exit_code == 0
@@ -57,3 +57,25 @@ def test_the_zone_is_read_from_a_copied_file(tmp_path):
     assert machine_timezone(tmp_path) == "Asia/Tokyo"
     write(tmp_path / "etc/localtime", "damaged")
     assert machine_timezone(tmp_path) == ""
+
+
+def test_adopting_again_names_what_does_not_run_and_restoring_repeats_no_boot(
+    adopt, run, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    write(tmp_path / "etc/cron.d/boot", "@reboot root /srv/daemon\n")
+    adopt()
+    stopped = cron_switch.CronService(
+        "true", f"test -e {tmp_path}/run/crond.reboot", is_running=False
+    )
+    monkeypatch.setattr(cron_switch.CronService, "find", lambda *_: stopped)
+    options = ("--root", str(tmp_path), "--host", "web1", "--yes")
+    write(tmp_path / "etc/crontab", "")
+    assert "--removed" in run("cron", "adopt", *options).output
+    assert run("cron", "adopt", *options, "--removed", "disable").exit_code == 0
+    write(tmp_path / "etc/crontab", "0 3 * * * www-data /srv/digest\n")
+    again = run("cron", "adopt", *options)
+    assert (again.exit_code, "job enable default/digest-1" in again.output) == (1, True)
+    (tmp_path / "run").mkdir()
+    assert run("cron", "restore", *options).exit_code == 0
+    assert not any(job["enabled"] for job in jobs(run))

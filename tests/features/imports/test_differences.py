@@ -258,7 +258,7 @@ def test_a_user_timer_starts_the_unit_of_its_owner() -> None:
     ("crontab", "phrase"),
     [
         ('MAILTO=ops\nMAILTO=""\n0 3 * * * /srv/a.sh\n', ""),
-        ("MAILTO=ops\n0 3 * * * /srv/a.sh\n", "MAILTO"),
+        ("MAILTO=ops;dba\n0 3 * * * /srv/a.sh\n", "MAILTO"),
         ("RANDOM_DELAY=30\n0 3 * * * /srv/a.sh\n", "RANDOM_DELAY"),
         ("https_proxy=http://proxy:3128\n0 3 * * * curl https://a.example/\n", "proxy"),
         ("0 3 * * * curl http://localhost/cron\n", "localhost"),

@@ -152,7 +152,7 @@ class SourceJob:
         line: the crontab line that it was read from.
         other_name: the name to try before adding a number, if the job's name is taken.
         defaults: the fields that neither the source nor the user set. An existing job keeps them.
-        may_be_ignored: the source system may never have run it.
+        may_be_ignored: the source system may never have run it at these times.
         finish: completes the definition once it has its name. It also receives the last imported
             definition, if there is one.
     """

@@ -19,6 +19,7 @@ def shell(line):
         ("test -x /absent && /absent", GUARD_STATUS),
         ('[ -d / ] && [ "$(date +%d)" = 99 ] && if true; then echo; fi', GUARD_STATUS),
         ("command -v absent >/dev/null 2>&1 && absent", GUARD_STATUS),
+        ("cd / && /usr/bin/test -e absent && absent", GUARD_STATUS),
         ("test -d / && false", 1),
         ("test -x /absent && true; false", 1),
         ("test -x /absent", 1),

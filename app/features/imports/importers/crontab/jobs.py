@@ -54,6 +54,7 @@ _VARIABLE_NOTES: Final = {
         "use CRON_TZ or --timezone to change the schedule's time zone",
     ),
     "MAILTO": ("receives what the commands below it print, unless it is empty", ""),
+    "MAILFROM": ("is not the sender of the mail", "add from=ADDRESS to the channel's address"),
     "RANDOM_DELAY": (
         "delays nothing: jobs start on time",
         "use H in the schedule to spread the load",
@@ -214,7 +215,8 @@ class Converter:
             item,
             document=document,
             differs=(*differs, *self._differences(entry, target)),
-            may_be_ignored=self.crontab.may_be_ignored,
+            may_be_ignored=self.crontab.may_be_ignored
+            or (document["timezone"] != self._machine_zone and not options.cronie),
             sources=(),
             finish=finish,
             notes=tuple(notes),
