@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
+from engine.core.durations import format_duration
+from engine.core.errors import Problem
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.machine import Machine
+from engine.model.resource import Resource
 from engine.model.targets import is_login
 from engine.state.view import View
 from engine.timing.parse import is_reboot
@@ -51,6 +56,30 @@ def job_warnings(view: View, spec: JobSpec, node: Machine | None) -> Iterator[tu
     elif isinstance(spec.mail_output, str) and not mail_channels(view, spec.namespace):
         command = "chronosctl alert channel set mail 'smtp://HOST?to=ADDRESS'"
         yield "mail_output", f"output is not mailed until there is an email channel: {command}"
+
+
+def surprising_omissions(
+    document: Mapping[str, Any], spec: JobSpec, stored: Job | None
+) -> Iterator[Problem]:
+    """Yield a warning for each field whose absence may not mean what the user expects."""
+    if stored is None:
+        if spec.protocol == "command" and {"timeout", "command"}.isdisjoint(document):
+            reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
+            hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
+            yield Problem("timeout", reason, hint)
+        return
+    if not (stored.enabled or "enabled" in document or SHORT_FIELDS.isdisjoint(document)):
+        yield Problem("enabled", "the job stays disabled", "write enabled: true to change that")
+    for name in ("as_cron", "mail_output"):
+        if getattr(stored.spec, name) and not getattr(spec, name) and name not in document:
+            yield Problem(name, f"the job loses {name}", "add that field to keep it")
+
+
+def repository_of(view: View, job: Job) -> Resource | None:
+    """Return the Git repository that manages a job, if any."""
+    key = f"job/{job.namespace}/{job.name}"
+    repositories = view.resources("repository")
+    return next((each for each in repositories if key in view.sync_state(each.name).things), None)
 
 
 def why_git_reverts(view: View, job: Job, *, enabled: bool, is_edited: bool = False) -> str:

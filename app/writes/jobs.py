@@ -11,7 +11,7 @@ from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
-from app.writes.job_checks import job_warnings, why_git_reverts
+from app.writes.job_checks import job_warnings, surprising_omissions, why_git_reverts
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
@@ -20,7 +20,6 @@ from app.writes.refused import Refused, known_job
 from app.writes.selectors import scoped_job
 from engine.core import limits
 from engine.core.clock import Clock
-from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
@@ -339,14 +338,8 @@ class Jobs:
         spec, enabled = parse_job(document, stored, self.defaults)
         if spec.as_cron or spec.mail_output:
             self._warn_about_machine(spec)
-        elif (
-            spec.protocol == "command"
-            and not stored
-            and {"timeout", "command"}.isdisjoint(document)
-        ):
-            reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
-            hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
-            warn(spec, Problem("timeout", reason, hint))
+        for problem in surprising_omissions(document, spec, stored):
+            warn(spec, problem)
         if spec.has_expressions:
             check_upstream_names(spec)
         if spec.inputs or spec.is_workflow:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.console.session import Console
 from app.console.table import Cell, Column, Link, badge, lines, table, text, when
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.time_range import time_range_control
 from app.console.widgets.view_chart import ChartSpec, view_chart
@@ -26,14 +28,18 @@ def show_host(console: Console, host: str) -> None:
     workers = console.client.list_workers()["workers"]
     if own := [worker for worker in workers if worker["labels"].get("host") == host]:
         worker_table(console, own)
+        if running := Counter(run["job_name"] for worker in own for run in worker["runs"]):
+            names = ", ".join(f"{name} ({count})" for name, count in running.most_common())
+            more = ", and more" * (running.total() < sum(worker["running"] for worker in own))
+            st.markdown(f"**Running now:** {plain(names)}{more}")
     else:
         st.warning("No worker of this host is connected, so its jobs cannot run.")
     listed = console.client.jobs.list(
         host=host, namespace=console.namespace or None, limit=CHARTED_JOBS_MAX
     ).first()
     if (ids := [job["id"] for job in listed["jobs"]]) and console.may("execution:read"):
-        part = f"the first {len(ids)} jobs" if len(ids) < listed["total"] else ""
-        with card("Load", part, key="host_load"):
+        part = f" of the first {len(ids)} jobs" if len(ids) < listed["total"] else ""
+        with card("Load", f"finished runs{part}", key="host_load"):
             period = time_range_control(console, "24h")
             for column, measure in zip(st.columns(2), ("duration", "cpu"), strict=True):
                 with column:

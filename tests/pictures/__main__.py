@@ -93,7 +93,12 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
     camera.take("import-history", "import_wizard", upload_history)
     camera.take("pauses", "pauses", height=760)
     camera.take("calendars", "calendars?calendar_name=munich")
-    camera.take("herd", "schedules?schedules_view=Plan+the+night", plan_night, height=1200)
+    camera.take(
+        "herd",
+        "schedules?schedules_view=Plan+the+night&ns=demo&schedules_off=true",
+        plan_night,
+        height=1200,
+    )
     camera.take("reports", "reports", height=1300)
     camera.take("costs", "costs?cost_why=true&cost_group=Job", height=1300)
     camera.take("marketplace", "marketplace")

@@ -32,12 +32,12 @@ from app.features.advice.plan_schemas import (
     ReplayedNights,
 )
 from app.features.advice.planned_week import FIRES_MAX, PlannedWeek
-from app.features.advice.ranking import repository_of
 from app.features.advice.schemas import BalanceDone
 from app.features.executions.queries import catch_up
 from app.node.context import NodeContext
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
+from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
 from engine.guard.namespace_set import EVERYWHERE

@@ -15,10 +15,10 @@ from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
 from app.features.advice.job_load import demand_of, machine_of, starts_others, with_steps
 from app.features.advice.plan_schemas import NightRequest
-from app.features.advice.ranking import repository_of
 from app.features.canaries.trials import move_conflicts
 from app.features.notifications.rules import deadlines, rules_of
 from app.node.services import Services
+from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import RunSpan, recent_spans

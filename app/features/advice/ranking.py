@@ -14,9 +14,8 @@ from app.features.advice.analysis_messages import JobResult, MoveOption
 from app.features.advice.schemas import RankedRecommendation
 from app.features.canaries.trials import move_obstacle
 from app.node.services import Services
+from app.writes.job_checks import repository_of
 from engine.model.jobs.job import Job
-from engine.model.resource import REPOSITORY, Resource
-from engine.state.view import View
 
 LISTED_MAX: Final = 500
 RELEASED_PARTS: Final = ("schedule", "retry")
@@ -100,13 +99,6 @@ def allowed_moves(services: Services, job: Job, result: JobResult) -> Iterator[M
         spec = structs.replace(job.spec, schedule=move.schedule)
         if not move_obstacle(view, job, spec, result.slow_us, now_us):
             yield move
-
-
-def repository_of(view: View, job: Job) -> Resource | None:
-    """Return the Git repository that manages a job, if any."""
-    key = f"job/{job.namespace}/{job.name}"
-    repositories = view.resources(REPOSITORY)
-    return next((each for each in repositories if key in view.sync_state(each.name).things), None)
 
 
 def dismissal_key(job: Job, part: str, title: str) -> str:

@@ -78,6 +78,11 @@ def add(
     with connected(context) as client:
         if command and not host:
             fields["host"] = host = local_host(client)
+            if not host:
+                print_notice(
+                    "this machine has no connected worker, so the command runs on whichever node "
+                    "leads; choose a machine with --host"
+                )
         document: Any = {
             key: value for key, value in (fields | _timing(schedule, zone)).items() if value
         }

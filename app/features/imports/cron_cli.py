@@ -14,6 +14,8 @@ from app.cli.options import DryRun, Yes
 from app.cli.output import Output, write
 from app.cli.session import confirm, connected, print_notice, refuse
 from app.client.api import ApiClient
+from app.client.errors import ApiError, Unreachable
+from app.client.job_targets import host_of
 from app.client.policy_warnings import collect_warnings
 from app.config.environment import machine_name
 from app.config.machine import machine_timezone, uses_cronie
@@ -22,10 +24,10 @@ from app.features.imports.crontab_files import read_crontabs
 from app.features.imports.crontab_report import IMPORTED
 from app.features.imports.crontab_upload import CrontabResult, print_report, send_crontabs
 from app.features.imports.importers.crontab.options import CrontabOptions
+from app.features.imports.importers.crontab.origins import recorded_line
 from app.features.imports.importers.importer import ImportOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import REFUSED
-from app.sdk.chronos_client.errors import ApiError, Unreachable
 from engine.core.english import counted
 
 app = typer.Typer(help="Take over this server's crontabs, or give them back.", no_args_is_help=True)
@@ -57,7 +59,7 @@ def adopt(
     ] = "",
     removed: Annotated[
         Literal["keep", "disable"] | None,
-        typer.Option(help="What to do with enabled jobs whose lines are gone."),
+        typer.Option(help="What to do with enabled jobs that no line is matched with."),
     ] = None,
     stop_command: Stop = "",
     start_command: Start = "",
@@ -74,26 +76,18 @@ def adopt(
     with connected(context, patience_s=60, confirmed=True) as client:
         host = local_host(client, host) or local_host(client, machine_name())
         _save_channel(client, mail, namespace, dry_run=True)
-        options = ImportOptions(
-            timezone=zone,
-            place=JobPlacement(labels={"host": host}),
-            encoding=encoding(),
-            namespace=namespace,
-            crontab=CrontabOptions(
-                default_timezone="" if timezone else zone, cronie=uses_cronie(root), upgrade=True
-            ),
-        )
+        options = _import_options(root, host, namespace, timezone)
         upload = read_crontabs(root, "", is_machine=True)
         with collect_warnings() if mail else nullcontext():  # its channel does not exist yet
             preview = send_crontabs(client, upload, options, dry_run=True)
         print_report(preview, Output.TABLE)
         _check(preview, include_ignored=include_ignored)
         check_clock(client)
-        running = _enabled_jobs(client, host)
+        running = _enabled_jobs(client, host) | _earlier_imports(client, host, preview)
     stray = sorted(running - {row["job"] for row in preview.rows})
     if stray and not removed:
         refuse(
-            f"these jobs of {host} have no line any more, or are in another namespace: "
+            f"these enabled jobs have no line any more, or were imported differently: "
             f"{', '.join(stray)}; pass --removed keep, or --removed disable"
         )
     cron = CronService.find(stop_command, start_command)
@@ -142,7 +136,7 @@ def restore(
 ) -> None:
     """Disable the jobs that came from this server's crontabs, and switch cron on again."""
     cron = CronService.find(stop_command, start_command)
-    with connected(context, confirmed=True) as client:
+    with connected(context, patience_s=60, confirmed=True) as client:
         try:
             host = local_host(client, host) or local_host(client, machine_name())
         except (ApiError, Unreachable):
@@ -156,7 +150,7 @@ def restore(
         if not client.jobs.list(tag=_tags(host), limit=1).first()["total"]:
             refuse(f"no job came from the crontabs of {host}; name this machine with --host")
         check_clock(client)
-        jobs = sorted(_enabled_jobs(client, host))
+        jobs = _jobs_with_lines(client, root, host)
         write("\n".join([*jobs, f"{counted(len(jobs), 'job')} of {host} to disable"]))
         print_notice("cron runs its own files, without the changes that were made in Chronos")
         if dry_run:
@@ -166,6 +160,49 @@ def restore(
             mark_boot_as_seen(root)
         switch(client, [], jobs, cron, to_cron=True)
     write(f"cron runs the crontabs of {host} again")
+
+
+def _import_options(root: Path, host: str, namespace: str, timezone: str) -> ImportOptions:
+    return ImportOptions(
+        timezone=timezone or "UTC",
+        place=JobPlacement(labels={"host": host}),
+        encoding=encoding(),
+        namespace=namespace,
+        crontab=CrontabOptions(
+            default_timezone="" if timezone else machine_timezone(root),
+            cronie=uses_cronie(root),
+            upgrade=True,
+        ),
+    )
+
+
+def _earlier_imports(client: ApiClient, host: str, preview: CrontabResult) -> set[str]:
+    """Return the enabled jobs that may run this machine's lines, as on the leader or over SSH."""
+    lines = {job.name for job in preview.source_jobs}
+    return {
+        f"{job['namespace']}/{job['name']}"
+        for job in client.jobs.list(tag=["source:crontab"], enabled=True)
+        if host_of(job) in ("", host) and recorded_line(job["description"]) in lines
+    }
+
+
+def _jobs_with_lines(client: ApiClient, root: Path, host: str) -> list[str]:
+    """Return the enabled jobs whose lines cron would run, and name the others."""
+    enabled, matched = _enabled_jobs(client, host), set[str]()
+    upload = read_crontabs(root, "", is_machine=True)
+    if upload.unreadable:
+        refuse(f"{min(upload.unreadable)} cannot be read; run this command as root")
+    with collect_warnings():  # they are about running the jobs in Chronos
+        for namespace in {name.partition("/")[0] for name in enabled}:
+            result = send_crontabs(
+                client, upload, _import_options(root, host, namespace, ""), dry_run=True
+            )
+            if refused := [row["file"] for row in result.rows if row["outcome"] == REFUSED]:
+                refuse(f"{refused[0]} has an error; see chronosctl cron adopt --dry-run")
+            matched |= {row["job"] for row in result.rows}
+    for name in sorted(enabled - matched):
+        print_notice(f"{name} keeps running in Chronos, because cron has no line for it")
+    return sorted(enabled & matched)
 
 
 def _save_channel(client: ApiClient, address: str, namespace: str, *, dry_run: bool) -> None:

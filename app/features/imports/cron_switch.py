@@ -19,7 +19,7 @@ import typer
 
 from app.cli.session import print_notice, refuse
 from app.client.api import ApiClient
-from app.sdk.chronos_client.errors import ApiError, Unreachable
+from app.client.errors import ApiError, Unreachable
 from engine.core.clock import SystemClock
 
 EARLIEST_S: Final = 8

@@ -283,6 +283,8 @@ class ListedJob(Job):
     """The job's latest runs, oldest first."""
     compact: NotRequired[dict[str, Any]]
     """The job's document without its default values."""
+    is_in_git: NotRequired[bool]
+    """With `compact`, whether a Git repository has the job's document."""
 
 
 class Jobs(ResponseModel):

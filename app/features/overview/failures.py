@@ -79,8 +79,9 @@ def describe_failures(services: Services, window_us: int, until_us: Instant) -> 
     for row in rows:
         late = view.job(row["job_id"]) if row["job_id"] in missed else None
         if late and (run := view.stalled_run(late, now)):
-            cause = f"waits for {run.waits_for}"
-            row |= {"execution_id": run.id, "error_line": cause, "cause": cause}
+            cause = f"waits for a free slot of {run.waits_for}"
+            row.update(execution_id=run.id, error_line=cause, cause=cause)
+            row["last_at"] = row["failing_since"] = rfc3339(run.due_us)
     return {
         "failing": rows[:FAILING_MAX],
         "causes": group_by_cause(rows),

@@ -34,6 +34,7 @@ from app.cli.session import (
 )
 from app.client.api import ApiClient
 from app.client.documents import name_of
+from app.client.errors import ApiError
 from app.features.calendars.schemas import CalendarRequest
 from app.features.jobs.schemas import JobDocument
 from app.features.resources.export_cli import export
@@ -114,28 +115,38 @@ def apply(
             confirm("Apply the documents, and delete these jobs?", yes=yes)
         results: list[Any] = sorted(apply_all(client, entries, dry_run=dry_run), key=is_job)
         for name in surplus:
-            if not dry_run:
-                client.jobs.delete(name)
-            results.append({"kind": "job", "name": name, "result": "deleted"})
+            result = "deleted" if dry_run else _prune(client, name)
+            results.append({"kind": "job", "name": name, "result": result})
         calendars: list[Any] = [_fields(entry) for entry in entries if _kind(entry) == "calendar"]
         for calendar in calendars:
             for warning in client.calendars.create(calendar, dry_run=True).get("warnings", ()):
                 print_warning(f"calendar {calendar['name']}: {warning}")
     show(results, output, rows(results, ("kind", "name", "result")))
+    if any(row["result"] == "refused" for row in results):
+        raise typer.Exit(REFUSED)
     if dry_run:
         exit_if_changed(context, results, REFUSED)
 
 
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:
-    """Return the jobs to prune, each before those that it refers to."""
+    """Return the jobs to prune, each before those that it refers to. Git prunes its own."""
     kept = {row["name"] for row in apply_all(client, entries, dry_run=True) if is_job(row)}
     jobs: list[Any] = [
         job
         for namespace in sorted({name.partition("/")[0] for name in kept})
-        for job in client.jobs.list(namespace=namespace, host=host)
-        if reference(job) not in kept
+        for job in client.jobs.list(namespace=namespace, host=host, compact=True)
+        if reference(job) not in kept and not job["is_in_git"]
     ]
     return [reference(jobs[index]) for index in reversed(creation_order(jobs))]
+
+
+def _prune(client: ApiClient, name: str) -> str:
+    try:
+        client.jobs.delete(name)
+    except ApiError as error:
+        print_notice(f"{name} was not deleted: {error.message}")
+        return "refused"
+    return "deleted"
 
 
 def diff(

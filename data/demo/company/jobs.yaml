@@ -156,12 +156,14 @@ name: orders-load
 namespace: demo-data
 description: Loads yesterday's orders into the warehouse. Disabled, because nodes run no commands by default.
 dispatch: {type: command, command: {run: 'echo "rows=0" >> "$CHRONOS_OUTPUT"'}}
+timeout: 5m
 enabled: false
 ---
 name: warehouse-vacuum
 namespace: demo-data
 description: Reclaims space in the warehouse. Disabled, because nodes run no commands by default.
 dispatch: {type: command, command: {run: echo "vacuumdb --analyze warehouse"}}
+timeout: 5m
 dependencies: {depends_on: [orders-load], condition: all_complete}
 enabled: false
 ---

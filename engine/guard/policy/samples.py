@@ -14,6 +14,7 @@ from engine.guard.policy.rules import Policies, Subject, Violation, job_subject,
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 from engine.model.jobs.job import Document
+from engine.model.jobs.short_form import expanded
 from engine.model.kinds.policy import Action, PolicySpec, PolicyTest, instant_of
 
 _URL: Final = "http://example.org/"
@@ -87,6 +88,7 @@ def _resource_subject(kind: str, document: Mapping[str, Any]) -> Subject:
 
 def _sample_job_subjects(document: Mapping[str, Any]) -> list[Subject]:
     """Return the subjects for a test's job, which may be incomplete, and for its steps."""
+    document = expanded(document)
     complete = {
         **_JOB_DEFAULTS,
         **{name: value for name, value in document.items() if name != "kind"},

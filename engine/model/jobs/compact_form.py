@@ -20,6 +20,8 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
         options = _differences(full, _usual(required, defaults))
         if job.spec.calls_a_url and is_explicit(job.spec, "retry_policy"):  # it retries more errors
             options.setdefault("retry_policy", {"max_attempts": job.spec.retry_policy.max_attempts})
+        if "timeout" in job.spec.written:  # it states the default, as a policy may require
+            options["timeout"] = full["timeout"]
         compact = required | {
             name: value
             for name, value in options.items()
@@ -46,6 +48,8 @@ def _target(job: Job, full: Document, defaults: Defaults) -> Document:
         webhook = _differences(full["webhook"], _usual({}, defaults)["webhook"])
         return webhook if webhook == {"url": job.spec.webhook.url} else {"webhook": webhook}
     dispatch = as_written(job.spec, job.enabled)["dispatch"]
+    if job.spec.is_workflow:  # otherwise the exported text would become its source
+        dispatch["workflow"].setdefault("source", "")
     if not (job.spec.as_cron and (options := dispatch.get("command"))):
         return {"dispatch": dispatch}
     host = options.pop("labels") if [*options.get("labels", ())] == ["host"] else {}

@@ -14,7 +14,9 @@ from collections.abc import Callable, Container, Iterator, Mapping
 from typing import Any, Final, TypeAlias
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import COMMAND, Document
+from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.targets import PROTOCOLS
 from engine.model.templates.template import Template, VariableType
 from engine.model.validation.texts import convert_texts
@@ -50,6 +52,14 @@ def render_template(template: Template, values: Mapping[str, Any]) -> Document:
 
     Every variable that the template uses must have a value.
     """
+    hint = "write webhook or dispatch, in which values are escaped"
+    InvalidDocument.raise_if_any(
+        [
+            Problem(name, "is not allowed in a template", hint)
+            for name in template.job
+            if name in SHORT_FIELDS
+        ]
+    )
     document: Document = {}
     for key, value in template.job.items():
         is_object = isinstance(value, Mapping)

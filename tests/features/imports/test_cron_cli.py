@@ -79,3 +79,18 @@ def test_adopting_again_names_what_does_not_run_and_restoring_repeats_no_boot(
     (tmp_path / "run").mkdir()
     assert run("cron", "restore", *options).exit_code == 0
     assert not any(job["enabled"] for job in jobs(run))
+
+
+def test_jobs_that_were_imported_by_hand_are_neither_doubled_nor_lost(
+    adopt, run, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    adopt()
+    options = ("--root", str(tmp_path), "--host", "web1", "--yes")
+    options += ("--stop-command", "true", "--start-command", "true")
+    run("import", "crontab", "--machine", str(tmp_path), "--here", "--enable", "-n", "here")
+    assert "differently: here/digest-1" in run("cron", "adopt", *options).output
+    assert run("cron", "adopt", *options, "--removed", "disable").exit_code == 0
+    run("import", "crontab", "-", "--host", "web1", "--enable", stdin="0 4 * * * moved\n")
+    assert run("cron", "restore", *options).exit_code == 0
+    assert [job["name"] for job in jobs(run) if job["enabled"]] == ["moved-1"]

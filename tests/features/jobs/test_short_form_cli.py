@@ -1,10 +1,14 @@
 """Tests of the short path: `job add`, `status`, short documents, compact exports and pruning."""
 
 import json
+from types import SimpleNamespace
 
 import jsonschema
 import pytest
 import yaml
+
+from engine.core.errors import InvalidDocument
+from engine.model.templates.template_rendering import render_template
 
 
 def ok(run, *arguments, **options):
@@ -105,3 +109,25 @@ def test_pruning_asks_first_and_stays_in_the_namespaces_of_the_documents(run, tm
     assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/old", "other/kept"]
     ok(run, *pruning, "--yes")
     assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/new", "other/kept"]
+
+
+def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
+    short = "name: x\nschedule: '@daily'\nurl: http://127.0.0.1:1/\ntimeout: 5m\n"
+    ok(run, "apply", "-f", "-", stdin=f"{short}enabled: false")
+    assert "stays disabled" in run("apply", "-f", "-", stdin=short).stderr
+    flow = {
+        "kind": "workflow",
+        "name": "flow",
+        "nodes": {"a": {"type": "job", "config": {"job": "x"}}},
+    }
+    ok(run, "apply", "-f", "-", stdin=json.dumps(flow))
+    exported = ok(run, "config", "export", "--compact")
+    assert "timeout: 5m" in exported
+    ok(run, "diff", "-f", "-", stdin=exported)
+    pruned = run("apply", "-f", "-", "--prune", "--yes", stdin=json.dumps(flow))
+    assert (pruned.exit_code, "default/x was not deleted" in pruned.stderr) == (1, True)
+
+
+def test_a_template_cannot_use_the_short_form_to_leave_values_unescaped():
+    with pytest.raises(InvalidDocument, match="url: is not allowed"):
+        render_template(SimpleNamespace(job={"url": "http://a/{{word}}"}), {"word": "R&D"})
