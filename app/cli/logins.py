@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from app.config.environment import DEFAULT_NODE_URL, user_config_dir
+from app.config.environment import DEFAULT_NODE_URL, is_typed_by_user, user_config_dir
 from app.sdk.chronos_client.urls import split_urls
 
 NAME: Final = "sessions.json"
@@ -36,7 +36,7 @@ def last_login_url() -> str:
     Scripts rely on the local default, so it gives way only at a terminal, where the user sees a
     notice, and only if no local node is running.
     """
-    sessions = _read() if sys.stderr.isatty() else {}
+    sessions = _read() if is_typed_by_user() else {}
     urls = [url for url, session in sessions.items() if session == [*sessions.values()][-1]]
     address = DEFAULT_NODE_URL.removeprefix("http://")
     if urls and f"https://{address}" not in urls:

@@ -38,3 +38,6 @@ OutputFile = Annotated[
 ]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
 JobsOnHost = Annotated[str | None, typer.Option(help="Only the jobs that run on this host.")]
+Compact = Annotated[
+    bool, typer.Option("--compact", help="Only the fields that differ from their defaults.")
+]

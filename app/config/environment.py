@@ -42,6 +42,11 @@ def machine_name() -> str:
     return re.sub(r"[^A-Za-z0-9._-]+", "-", os.uname().nodename).strip("-.") or "worker"
 
 
+def is_typed_by_user() -> bool:
+    """Return whether an interactive shell started this process. A script makes no process group."""
+    return sys.stderr.isatty() and os.getpgrp() == os.getpid()
+
+
 def timezone_variable() -> str:
     """Return the time zone that the variable `TZ` names, or ""."""
     name = os.environ.get("TZ", "").removeprefix(":").rpartition("/zoneinfo/")[2]

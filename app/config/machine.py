@@ -60,7 +60,7 @@ def machine_timezone(root: Path = Path("/")) -> str:
     try:
         own = ZoneInfo.from_file(io.BytesIO(rules))
     except (ValueError, struct.error):
-        return ""
+        return stated
     days = [datetime(2025, 1, 1, tzinfo=UTC) + timedelta(hours=6 * n) for n in range(4 * 365 * 5)]
     names = sorted(
         available_timezones() - {"localtime"},
@@ -76,7 +76,7 @@ def machine_timezone(root: Path = Path("/")) -> str:
     for zone in map(ZoneInfo, names):
         if all(day.astimezone(zone).utcoffset() == day.astimezone(own).utcoffset() for day in days):
             return zone.key
-    return ""
+    return stated
 
 
 def _bytes(file: Path) -> bytes:

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
-from app.writes.job_checks import job_warnings, surprising_omissions, why_git_reverts
+from app.writes.job_checks import job_warnings, repository_of, surprising_omissions, why_git_reverts
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
@@ -255,7 +255,9 @@ class Jobs:
             self._fires.warn_if_passed(job.spec)
             self._warn_about_machine(job.spec)
         if enabled != job.enabled and (reason := why_git_reverts(self._view, job, enabled=enabled)):
-            if job.spec.as_cron:  # cron may be switched along with it
+            repository = repository_of(self._view, job)
+            is_syncing = repository and not self._view.sync_state(repository.name).fault
+            if job.spec.as_cron and is_syncing:  # cron may be switched along with it
                 raise Refused("CONFLICT", reason)
             add_warning("job", (job.namespace, job.name), "enabled", reason)
 
@@ -336,6 +338,9 @@ class Jobs:
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        if spec.schedule_seed and not self._level.rules.knows_machines:
+            warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
+            spec = structs.replace(spec, schedule_seed="")
         if spec.as_cron or spec.mail_output:
             self._warn_about_machine(spec)
         for problem in surprising_omissions(document, spec, stored):

@@ -94,6 +94,14 @@ def jobs_due_at_boot(state: State, worker: Worker, earlier: Worker | None) -> tu
     )
 
 
+def follows_boots(state: State, job: Job) -> bool:
+    """Return whether `@reboot` means a machine's boot. Not all workers can report that."""
+    workers = (*state.workers.known.values(), *state.workers.stopped.values())
+    return job.spec.has_machine and all(
+        worker.machine and worker.machine.boot_id for worker in workers if worker.serves(job.spec)
+    )
+
+
 def runs_at_start(job: Job, now: Instant) -> bool:
     """Return whether a job has the schedule `@reboot`, and that is in effect."""
     spec = job.spec

@@ -264,7 +264,9 @@ async def import_jobs(
         branch=branch,
         namespace=namespace,
         crontab=crontab,
-        knows_machines=services.gate.level.rules.knows_machines,
+        # Another region may run an earlier release, which would refuse the jobs.
+        knows_machines=services.gate.level.rules.knows_machines
+        and (crontab.upgrade or not services.context.view.resources("region")),
     )
     files = unpack_files(await body_of(request), name)
     # The jobs of a crontab that has been emptied are still reported.

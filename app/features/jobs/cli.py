@@ -13,7 +13,14 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.documents import read_jobs, reference
 from app.cli.listing import Listing, list_command
-from app.cli.options import DocumentNamespace, JobArgument, JobsInNamespace, JobsOnHost, Wait
+from app.cli.options import (
+    Compact,
+    DocumentNamespace,
+    JobArgument,
+    JobsInNamespace,
+    JobsOnHost,
+    Wait,
+)
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import REFUSED, connected, for_each, print_notice
 from app.cli.times import TIME
@@ -115,10 +122,18 @@ def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 
 
 @app.command()
-def get(context: typer.Context, ref: JobArgument, output: OutputOption = Output.YAML) -> None:
+def get(
+    context: typer.Context,
+    ref: JobArgument,
+    output: OutputOption = Output.YAML,
+    compact: Compact = False,
+) -> None:
     """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
-        job = client.jobs.read(ref)
+        job: Mapping[str, Any] = client.jobs.read(ref)
+        if compact:
+            found = client.jobs.list(q=job["id"], compact=True)
+            job = next((each["compact"] for each in found if each["id"] == job["id"]), job)
     show(job, output, fields(job))
 
 

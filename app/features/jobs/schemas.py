@@ -123,7 +123,7 @@ class JobDocument(ResponseModel):
     the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.listing import InNamespace
-from app.cli.options import JobsOnHost
+from app.cli.options import Compact, JobsOnHost
 from app.cli.output import Output, rows, show
 from app.cli.session import REFUSED, connected, print_warning
 from app.client.api import ApiClient
@@ -52,9 +52,7 @@ def export(
     context: typer.Context,
     namespace: InNamespace = None,
     output: Annotated[Output, typer.Option("-o", "--output", help="Output format.")] = Output.YAML,
-    compact: Annotated[
-        bool, typer.Option("--compact", help="Only the fields that differ from their defaults.")
-    ] = False,
+    compact: Compact = False,
     jobs: Annotated[
         bool, typer.Option("--jobs", help="Only jobs and workflows, as for a Git repository.")
     ] = False,

@@ -18,7 +18,7 @@ import typer
 
 from app.client.connection import authority_file, save_authority
 from app.config import generated
-from app.config.environment import machine_name, user_config_dir
+from app.config.environment import is_typed_by_user, machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
     COMMAND_MODES,
@@ -133,7 +133,7 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         )
     if config.auth.type == "none":
         raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
-    if not data_dir.is_absolute():
+    if not data_dir.is_absolute() and is_typed_by_user():  # a script may want a new cluster
         check_other_cluster(config, f"*/{data_dir}")
     check_ports(config)
     saved_ca, other_ca = authority_file(f"https://{config.server.http.address}"), ""

@@ -3090,7 +3090,7 @@ class EditedJob(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -4534,7 +4534,7 @@ class Job(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -4681,7 +4681,7 @@ class JobDocument(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -4844,7 +4844,7 @@ class JobOptions(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -5408,7 +5408,7 @@ class ListedJob(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -11855,7 +11855,7 @@ class Workflow(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]
@@ -12000,7 +12000,7 @@ class WorkflowDocument(TypedDict):
     moved to the next or previous open time.
     """
     schedule_seed: NotRequired[str]
-    """Replaces the job's ID in choosing the times of `H` and `@every`. An export sets it."""
+    """Set by an export, so that a new job gets the same times for `H` and `@every`."""
     command: NotRequired[str | dict[str, Any]]
     """Short for `dispatch.command`, or its `run`. The job is enabled, and has cron's defaults."""
     host: NotRequired[str]

@@ -171,6 +171,7 @@ def parse_job(
         success_condition=reader.text("success_condition").strip(),
         dependencies=read_dependencies(reader, namespace, name),
         region_config=read_region_config(reader),
+        schedule_seed=(stored.spec if stored else timed).schedule_seed,
         as_cron=reader.flag("as_cron", False),
         mail_output=_mail_output(reader),
     )
@@ -326,7 +327,7 @@ def _timing_spec(reader: Reader, key: str) -> JobSpec:
         dst=timing.dst,
         starts_us=timing.starts_us,
         ends_us=timing.ends_us,
-        schedule_seed="" if timing.seed == key else timing.seed,
+        schedule_seed=timing.seed,
         calendar=calendar,
         on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
         window_us=_window(reader, _parse_schedule(timing, key, reader)),

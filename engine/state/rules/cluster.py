@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
-from engine.state.machines import runs_at_start
+from engine.state.machines import follows_boots, runs_at_start
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.cluster import (
     Barrier,
@@ -82,7 +82,9 @@ def report_start(state: State, command: ReportNodeStart, context: Context) -> De
     if is_new and _max_concurrent_starts(starts) >= command.quorum:
         jobs = (state.jobs.get(key) for key in command.jobs if key not in state.next_us)
         due = tuple(
-            job.id for job in jobs if job and _runs_at_cluster_start(job, started_us, context.at)
+            job.id
+            for job in jobs
+            if job and _runs_at_cluster_start(state, job, started_us, context.at)
         )
         yield ClusterStarted(at=context.at, jobs=due)
     return Accepted()
@@ -95,8 +97,8 @@ def _max_concurrent_starts(starts: Collection[NodeStarted]) -> int:
     return max(counts, default=0)
 
 
-def _runs_at_cluster_start(job: Job, started_us: Instant, now: Instant) -> bool:
-    return runs_at_start(job, now) and job.created_at < started_us and not job.spec.has_machine
+def _runs_at_cluster_start(state: State, job: Job, started_us: Instant, now: Instant) -> bool:
+    return runs_at_start(job, now) and job.created_at < started_us and not follows_boots(state, job)
 
 
 @evolves(NodeStarted)

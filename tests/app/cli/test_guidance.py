@@ -119,6 +119,9 @@ def test_the_last_login_does_not_redirect_scripts(tmp_path, monkeypatch):
         monkeypatch.setattr(logins, "DEFAULT_NODE_URL", local_url)
         assert chosen() == DEFAULT_NODE_URL
         monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+        monkeypatch.setattr(os, "getpgrp", os.getppid)
+        assert chosen() == DEFAULT_NODE_URL, "a script that runs at a terminal"
+        monkeypatch.setattr(os, "getpgrp", os.getpid)
         assert (chosen(), chosen(key="key")) == ("https://a", DEFAULT_NODE_URL)
         local_node.listen()
         assert chosen() == DEFAULT_NODE_URL

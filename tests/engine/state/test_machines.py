@@ -5,7 +5,7 @@ import threading
 import pytest
 
 from engine.model.machine import Machine
-from engine.state.machines import COPIES_MAX
+from engine.state.machines import COPIES_MAX, follows_boots
 from engine.state.messages.workers import DismissWorker, RegisterWorker
 from engine.state.view import View
 from tests.engine.state.test_workers import claim, command, fire, join, waiting
@@ -109,3 +109,10 @@ def test_a_run_that_is_due_while_the_worker_stops_survives_only_a_restart(back_s
         )
     )
     assert claim(log) == [run] * is_run
+
+
+def test_reboot_keeps_its_former_meaning_on_an_outdated_worker():
+    log, _ = waiting(command(schedule="@reboot", as_cron=True))
+    assert follows_boots(log.state, log.state.jobs["job_a"])
+    join(log)
+    assert not follows_boots(log.state, log.state.jobs["job_a"])

@@ -56,6 +56,7 @@ def test_the_zone_is_read_from_a_copied_file(tmp_path):
     shutil.copy(files("tzdata") / "zoneinfo/Asia/Tokyo", tmp_path / "etc/localtime")
     assert machine_timezone(tmp_path) == "Asia/Tokyo"
     write(tmp_path / "etc/localtime", "damaged")
+    (tmp_path / "etc/timezone").unlink()
     assert machine_timezone(tmp_path) == ""
 
 

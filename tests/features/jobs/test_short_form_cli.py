@@ -35,6 +35,13 @@ def test_one_line_adds_an_enabled_job_with_the_defaults_of_cron(run, monkeypatch
         "echo 'a; b'",
     )
     ok(run, "job", "set", "hi", "host=db2", "command=date")
+    assert [*read(run, "job", "get", "hi", "--compact")] == [
+        "name",
+        "schedule",
+        "command",
+        "host",
+        "timezone",
+    ]
     assert "db2" in ok(run, "status")
     assert "date" in ok(run, "status", "hi")
 
@@ -88,6 +95,8 @@ def test_fire_times_survive_an_export(run, options):
     before = [ok(run, "job", "next", name) for name in "ab"]
     move_to_an_empty_cluster(run, *options)
     assert [ok(run, "job", "next", name) for name in "ab"] == before
+    from_another_cluster = ok(run, "config", "export", *options).replace("seed: job_", "seed: x")
+    ok(run, "diff", "-f", "-", stdin=from_another_cluster)
 
 
 def test_edits_of_an_imported_job_survive_an_export_and_another_import(run):

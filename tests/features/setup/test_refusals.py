@@ -57,15 +57,16 @@ def test_unusable_options(refusal, monkeypatch):
     assert "does not inherit CHRONOS_LOGGING__LEVEL" in refusal("--service")
 
 
-def test_init_from_another_directory(host, init, refusal):
+def test_init_from_another_directory(host, init, refusal, monkeypatch):
     assert init("--no-start").exit_code == 0
     (saved,) = host.root.glob("config/chronos/authorities/*")
     authority = saved.read_text()
     os.chdir("var")
-    for flag in ("--no-start", "--service"):
-        assert f"--data-dir {host.root}/data/var/chronos-1" in refusal(flag)
+    with monkeypatch.context() as patch:
+        patch.setattr("app.features.setup.node_setup.is_typed_by_user", lambda: True)
+        for flag in ("--no-start", "--service"):
+            assert f"--data-dir {host.root}/data/var/chronos-1" in refusal(flag)
 
-    shutil.rmtree(host.root / "config/chronos/nodes")  # earlier releases did not write it
     assert "warning: creating an empty cluster" in init("--no-start").output
     assert "warning" not in init("--no-start").output
     assert authority in saved.read_text()
