@@ -91,7 +91,7 @@ def adopt(
             f"{', '.join(stray)}; pass --removed keep, or --removed disable"
         )
     cron = CronService.find(stop_command, start_command)
-    is_adopted = bool(running) and cron.is_running is False
+    is_adopted = bool(running.difference(stray)) and cron.is_running is False
     if cron.is_running is False and not running:
         refuse("cron's service is not running, so neither are these lines; start it first")
     lines = counted(len(preview.source_jobs), "line")

@@ -128,9 +128,10 @@ def switch(
         *((partial(client.jobs.disable, job), partial(client.jobs.enable, job)) for job in disable),
     ]
     stop, start = partial(_run, cron.stop), partial(_run, cron.start)
-    if cron.is_running is not to_cron:
-        steps.append((start, stop) if to_cron else (stop, start))
-    if steps and not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
+    wanted, other = (start, stop) if to_cron else (stop, start)
+    # A service that is already stopped may still be enabled for the next boot.
+    steps.append((wanted, wanted if cron.is_running is to_cron else other))
+    if not EARLIEST_S <= _now_s() % 60 <= LATEST_S:
         wait_s = (EARLIEST_S - _now_s()) % 60
         print_notice(f"waiting {wait_s:.0f} s, to switch between two of cron's minutes")
         time.sleep(wait_s)

@@ -177,7 +177,13 @@ def crontab(
         )
         upload = read_crontabs(file, name, is_machine=machine)
         result = send_crontabs(
-            client, upload, options, enabled=enable, overwrite=overwrite, dry_run=dry_run
+            client,
+            upload,
+            options,
+            needs_node=not dry_run,
+            enabled=enable,
+            overwrite=overwrite,
+            dry_run=dry_run,
         )
     print_report(result, output)
     if settings.default_timezone and runs_commands and result.source_jobs:

@@ -39,9 +39,14 @@ class CrontabResult(NamedTuple):
 
 
 def send_crontabs(
-    client: ApiClient, upload: Upload, options: ImportOptions, **flags: bool
+    client: ApiClient,
+    upload: Upload,
+    options: ImportOptions,
+    *,
+    needs_node: bool = True,
+    **flags: bool,
 ) -> CrontabResult:
-    """Import crontabs. `flags` are parameters of the route, and include `dry_run`."""
+    """Import crontabs. `flags` are parameters of the route, such as `dry_run`."""
     options, place = deepcopy(options), options.place  # reading adds to their notes and secrets
     files = unpack_files(upload.data, upload.name) if upload.data or upload.is_file else []
     source_jobs = [*importers.get("crontab").read(files, options)]
@@ -57,7 +62,7 @@ def send_crontabs(
         "timezone": options.timezone,
         "encoding": options.encoding,
     }
-    report = _import(client, upload.data, params, source_jobs, options)
+    report = _import(client, upload.data, params, source_jobs, options, needs_node=needs_node)
     gone = [
         f"the line of {item['job']} is not in these crontabs: {item['name']}"
         for item in report["items"]
@@ -79,6 +84,8 @@ def _import(
     params: Mapping[str, Any],
     source_jobs: Sequence[SourceJob],
     options: ImportOptions,
+    *,
+    needs_node: bool,
 ) -> Mapping[str, Any]:
     """Return the node's report or, for a dry run without access to a node, a local one."""
     try:
@@ -88,7 +95,7 @@ def _import(
         status = error.status if isinstance(error, ApiError) else None
         if status == HTTPStatus.BAD_REQUEST and not source_jobs:
             return {"items": [], "remarks": []}  # an empty crontab is no error for this command
-        if not params["dry_run"] or status not in (None, *no_access):
+        if needs_node or status not in (None, *no_access):
             raise
         print_notice(f"{error}; existing jobs were therefore not looked up")
     items = plan_import(
