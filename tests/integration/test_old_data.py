@@ -140,6 +140,7 @@ def check_responses(node: Node, recorded: dict[str, Any]) -> None:
         "finding_id": recorded["findings"][0]["id"],
         "model_id": recorded["models"][0]["id"],
         "capture": "none",
+        "batch": "plan_none",
         "identity": recorded["backfills"][0]["id"],
         "kind": "weekly",
         "category": "reporting",

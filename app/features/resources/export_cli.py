@@ -53,7 +53,7 @@ def export(
     namespace: InNamespace = None,
     output: Annotated[Output, typer.Option("-o", "--output", help="Output format.")] = Output.YAML,
     compact: Compact = False,
-    jobs: Annotated[
+    only_jobs: Annotated[
         bool, typer.Option("--jobs", help="Only jobs and workflows, as for a Git repository.")
     ] = False,
     host: JobsOnHost = None,
@@ -70,7 +70,7 @@ def export(
         for kind, plural in PLURALS.items():
             if kind == "workflow" or (namespace and is_global(plural)):
                 continue  # workflows are listed with the jobs
-            if (jobs or host) and kind != "job":
+            if (only_jobs or host) and kind != "job":
                 continue
             try:
                 if kind == "job":

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 SAMPLE = "crontab.txt"
 OUTCOMES = {
-    "*/5 * * * * /srv/poll.sh": "differs",
+    "*/5 * * * * /srv/poll.sh": "equal",
     "30 2 * * * pg_dump shop > /srv/shop.sql": "equal",
-    "@reboot /srv/start.sh": "differs",
+    "@reboot /srv/start.sh": "equal",
     "0 6 * * 1 curl -fsS https://example.org/report": "equal",
 }
 OPTIONS = {"host": "db1"}

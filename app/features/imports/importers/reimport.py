@@ -26,6 +26,8 @@ from engine.model.jobs.job import Document, Job, JobSpec
 
 REIMPORT_COMMENT: Final = "imported again"
 """Comment on job versions written by a re-import, so the next import can recognize them."""
+FIRST_DESCRIPTION: Final = "first_description"
+"""Key of an edited job's baseline, with the description that the job was created with."""
 _REDACTED_FIELDS: Final = ("url", "headers", "auth")
 """Webhook fields that can contain secrets, which are redacted in job documents."""
 _ANOTHER: Final = "another value"
@@ -72,7 +74,7 @@ def imported_baselines(
 
 def _baseline(versions: Sequence[Version]) -> Document:
     """Return a job's first version with later imports applied, ignoring edits by users."""
-    base = versions[0][0]
+    base = versions[0][0] | {FIRST_DESCRIPTION: versions[0][0]["description"]}
     for (before, _), (after, is_import) in pairwise(versions):
         if is_import:
             base = with_changes(base, changes_of(before, after))

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ORIGIN, ORIGIN_TAGS, Origin, SourceLine
 from app.features.imports.importers.merge import changes_of, with_changes
+from app.features.imports.importers.reimport import FIRST_DESCRIPTION
 from engine.model.jobs.job import Document
 from engine.model.jobs.programs import program_of
 
@@ -171,6 +172,8 @@ def without_copied_edits(first: Document, incoming: Document) -> Document:
     old, new = JobLine.of(first), JobLine.of(incoming)
     if not (old and new) or old.is_legacy or (old.text, old.slot) != (new.text, new.slot):
         return first
+    if recorded_line(first.get(FIRST_DESCRIPTION) or first["description"]) != new.text:
+        return first  # the line has changed since, so a difference is an unresolved conflict
     # The recorded text does not show a change of secrets, of spacing or at the end of a long line.
     has_new_run = len(new.text) < _LINE_BYTES_MAX // 2 and normalized(old.run) != normalized(
         new.run
