@@ -7,6 +7,7 @@ so an installed template needs no record other than the job.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -31,6 +32,8 @@ from engine.model.templates.template_rendering import as_text, render_template
 from engine.model.validation.texts import convert_texts
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "templates"
+LIBRARIES: Final = FOLDER / "lib"
+_INCLUDE: Final = re.compile(r"^#include ([a-z0-9-]+\.sh)\n", re.MULTILINE)
 TAG: Final = "chronos-template"
 VERSION_TAG: Final = "chronos-template-version"
 VALUES_TAG: Final = "chronos-template-values"
@@ -68,7 +71,13 @@ def built_in() -> tuple[CatalogEntry, ...]:
 
 def _read_entry(path: Path) -> CatalogEntry:
     documents = read_yaml(path.read_text(encoding="utf-8"), path.name)
-    return CatalogEntry(BUILT_IN, tuple(parse_template(document) for document in documents))
+    versions = (parse_template(convert_texts(document, _with_libraries)) for document in documents)
+    return CatalogEntry(BUILT_IN, tuple(versions))
+
+
+def _with_libraries(script: str) -> str:
+    """Replace each line `#include NAME.sh` with that shell library, so that a job needs no file."""
+    return _INCLUDE.sub(lambda line: (LIBRARIES / line[1]).read_text(encoding="utf-8"), script)
 
 
 @lru_cache(maxsize=4096)

@@ -68,6 +68,8 @@ class Template:
     icon: str = "extension"
     tags: tuple[str, ...] = ()
     requirements: tuple[str, ...] = ()
+    check: str = ""
+    """A script that tests the requirements, in place of the script of the job's first command."""
     changes: str = ""
     documentation: str = ""
     variables: tuple[Variable, ...] = field(default_factory=tuple)

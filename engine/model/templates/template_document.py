@@ -35,7 +35,7 @@ _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
 _ICON: Final = re.compile(r"[a-z0-9_]{1,40}")
 _KEYS: Final = (
     *("category", "name", "version", "title", "description", "icon", "tags"),
-    *("requirements", "changes", "documentation", "variables", "job"),
+    *("requirements", "check", "changes", "documentation", "variables", "job"),
 )
 _VARIABLE_KEYS: Final = (
     *("type", "title", "description", "default", "required", "example"),
@@ -76,7 +76,7 @@ class _ProblemCollector:
         if not isinstance(value, str):
             self.add(field, f"{shown(value)} is not text", "put it in quotes")
             return default
-        if len(value) > _TEXT_MAX:
+        if len(value) > _TEXT_MAX and key != "check":
             self.add(field, f"is longer than {_TEXT_MAX} characters", "shorten it")
         return value.strip()
 
@@ -124,6 +124,7 @@ def parse_template(document: object) -> Template:
         icon=errors.text(document, "icon", default="extension"),
         tags=errors.strings(document, "tags", "[slack, chat]"),
         requirements=errors.strings(document, "requirements", "[The program pg_dump]"),
+        check=errors.text(document, "check"),
         changes=errors.text(document, "changes"),
         documentation=errors.text(document, "documentation"),
         variables=tuple(_variables(document.get("variables"), errors)),
@@ -339,6 +340,7 @@ def template_document(template: Template) -> Document:
         "tags": list(template.tags),
         # Omitted if empty, so that an export can be published on an earlier release.
         **({"requirements": list(template.requirements)} if template.requirements else {}),
+        **({"check": template.check} if template.check else {}),
         "changes": template.changes,
         "documentation": template.documentation,
         "variables": {
