@@ -1,5 +1,134 @@
 category: backup
 name: postgres-backup
+version: "2.0.0"
+changes: >-
+  Reports its size and restore command, and deletes nothing after a copy that is far smaller. Keeps
+  a dump that fails its check, which can use another server.
+title: PostgreSQL backup
+description: >-
+  Dumps a database with pg_dump, checks the dump by restoring it, and then deletes the oldest
+  backups.
+icon: database
+tags: [postgresql, pg_dump, database, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The PostgreSQL client programs, in a version no older than the server (Debian package
+    postgresql-client).
+  - A database user that can read all tables. To use a password, store it as a secret and enter
+    ${secret:NAME}.
+  - For the restore check, the CREATEDB privilege, permission to create the database's extensions,
+    and space for a second copy. A standby needs another server for the check.
+  - Roles and tablespaces are not part of the backup.
+documentation: https://www.postgresql.org/docs/current/app-pgdump.html
+variables:
+  database: {title: Database, required: true, example: shop}
+  host: {title: Host, description: "If empty, the local socket is used.", example: db.example.org}
+  port: {type: integer, title: Port, default: 5432, min: 1, max: 65535}
+  username: {title: Database user, description: "Defaults to the name of the operating system user."}
+  password: {type: secret, title: Password secret, description: "A reference to a stored secret. Leave it empty for peer authentication or ~/.pgpass.", example: "${secret:postgres}"}
+  directory: {title: Backup directory, description: "It must exist. Files are named after the job and the time. Use an absolute path.", required: true, example: /var/backups/shop, pattern: "/.*"}
+  keep: {type: integer, title: Backups to keep, default: 14, min: 1}
+  restore_check: {type: boolean, title: Restore each backup as a check, description: "Restores into a temporary database, and then drops it.", default: true}
+  check_host: {title: Host for the restore check, description: "Another server with the same login. If empty, the check uses the server that is backed up."}
+  check_port: {type: integer, title: Port for the restore check, description: "0 uses the same port.", default: 0, min: 0, max: 65535}
+  min_size_percent: {type: integer, title: "Minimum size, as a percentage of the last verified copy", description: "Nothing is deleted after a smaller copy. 0 accepts any size.", default: 50, min: 0, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 6h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 2 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  #include postgres-1.sh
+  is_true() { [ "$(sql "SELECT $1")" = t ]; }
+  need_directory "$DIRECTORY"
+  need_program pg_dump && need_program pg_restore && need_program psql || exit
+  need "the database can be dumped" pg_dump --no-password --schema-only --no-sync --file=/dev/null || exit
+  if $RESTORE_CHECK; then
+    need "the server for the restore check can be reached, and is not a standby" \
+      on_check_server is_true "NOT pg_is_in_recovery()" &&
+      need "the user may create a database for the restore check" \
+        on_check_server is_true "rolcreatedb OR rolsuper FROM pg_roles WHERE rolname = current_user"
+  fi
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      grace_period: 30s
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        PGDATABASE: "{{database}}"
+        PGHOST: "{{host}}"
+        PGPORT: "{{port}}"
+        PGUSER: "{{username}}"
+        PGPASSWORD: "{{password}}"
+        DIRECTORY: "{{directory}}"
+        KEEP: "{{keep}}"
+        RESTORE_CHECK: "{{restore_check}}"
+        CHECK_HOST: "{{check_host}}"
+        CHECK_PORT: "{{check_port}}"
+        MIN_SIZE_PERCENT: "{{min_size_percent}}"
+      run: |
+        #!/bin/bash
+        #include backup-1.sh
+        #include backup-files-1.sh
+        #include postgres-1.sh
+
+        extension=dump
+        scratch=chronos_restore_check_$job_hash
+        unprivileged=(--no-owner --no-privileges --no-publications --no-subscriptions --no-tablespaces)
+        verify_advice="If this server cannot restore it, set check_host or turn off restore_check."
+
+        clear_leftovers() {
+          clear_partial_files
+          $RESTORE_CHECK || return 0
+          if [ -n "$(on_check_server sql "SELECT 1 FROM pg_database WHERE datname = '$scratch'" 2>/dev/null)" ]; then
+            on_check_server sql "DROP DATABASE $scratch WITH (FORCE)" || warn "Drop the database $scratch by hand."
+          fi
+        }
+
+        write_copy() {
+          local messages rows
+          like_original=$(sql "SELECT format('TEMPLATE template0 ENCODING %I LC_COLLATE %I LC_CTYPE %I',
+            pg_encoding_to_char(encoding), datcollate, datctype) FROM pg_database WHERE datname = current_database()")
+          is_superuser=$(sql "SHOW is_superuser")
+          warn_about "A standby does not have the rows of unlogged tables" "$(sql "SELECT oid::regclass
+            FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' AND pg_is_in_recovery()")"
+          messages=$(pg_dump --no-password --format=custom --file="$partial" 2>&1) || fail "$messages"
+          warn_about "pg_dump reported" "$messages"
+          rows=$(pg_restore --data-only --file=- "$partial" | cut -b 1-5 |
+            awk '$0 == "\\." { in_table = 0 } { rows += in_table } $0 == "COPY " { in_table = 1 }
+              END { printf "%.0f", rows }') || is_complete=false
+          report rows "$rows"
+          ((rows > 0)) || is_empty=true
+        }
+
+        verify_copy() {
+          on_check_server sql "CREATE DATABASE $scratch $like_original"
+          on_check_server pg_restore --no-password --exit-on-error "${unprivileged[@]}" --dbname="$scratch" "$copy"
+          echo "The restore check passed."
+        }
+
+        restore_command() {
+          local host=${CHECK_HOST:-$PGHOST} name=restored_${timestamp//[TZ]/} login options=
+          login=$(quoted ${host:+-h "$host"} -p $((CHECK_PORT ? CHECK_PORT : PGPORT)) ${PGUSER:+-U "$PGUSER"})
+          [ "$is_superuser" = on ] || options="${unprivileged[*]} "
+          echo "psql -X $login -d postgres -c 'CREATE DATABASE $name ${like_original//\'/}' &&" \
+            "pg_restore $login $options-d $name $(quoted "$copy")"
+        }
+
+        back_up
+---
+category: backup
+name: postgres-backup
 version: "1.0.0"
 title: PostgreSQL backup
 description: >-

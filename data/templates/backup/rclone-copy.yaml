@@ -1,5 +1,106 @@
 category: backup
 name: rclone-copy
+version: "2.0.0"
+changes: >-
+  Reports its size and restore command, and deletes nothing after a copy that is far smaller. Stores
+  symbolic links, and compares the copy with its source before it deletes.
+title: Cloud storage copy with rclone
+description: >-
+  Copies new and changed files to S3, Google Drive, Backblaze B2 or any other storage that rclone
+  supports.
+icon: cloud_upload
+tags: [files, sync, s3, offsite, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The program rclone (Debian package rclone). For SFTP, FTP or a local disk, use version 1.63 or
+    later, because earlier ones lose a file's previous copy if its transfer fails.
+  - A remote that was set up with rclone config, in a file that the operating system user can read.
+documentation: https://rclone.org/commands/rclone_copy/
+variables:
+  source: {title: Directory to copy, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  destination: {title: Destination, description: "The name of a remote, a colon and a path.", required: true, example: "s3:acme-backups/app", pattern: "[^-/][^/]*:.+"}
+  delete: {type: boolean, title: Delete files that are no longer in the source, description: "Also deletes all other files at the destination.", default: false}
+  config_file: {title: Configuration file, description: "If empty, rclone uses its default file.", example: /etc/rclone.conf, pattern: "/.+"}
+  min_size_percent: {type: integer, title: "Minimum size, as a percentage of the last verified copy", description: "Nothing is deleted after a smaller copy. 0 accepts any size.", default: 50, min: 0, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 6h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 4 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_readable "$SOURCE"
+  need_program rclone || exit
+  if [ -n "$CONFIG_FILE" ]; then need_readable "$CONFIG_FILE" && export RCLONE_CONFIG=$CONFIG_FILE || exit; fi
+  # Status 3 means that the directory does not exist yet.
+  can_list() { rclone lsd --low-level-retries=1 --contimeout=10s -- "$DESTINATION" >/dev/null || (($? == 3)); }
+  need "$DESTINATION can be reached" can_list
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        SOURCE: "{{source}}"
+        DESTINATION: "{{destination}}"
+        DELETE: "{{delete}}"
+        CONFIG_FILE: "{{config_file}}"
+        MIN_SIZE_PERCENT: "{{min_size_percent}}"
+      run: |
+        #!/bin/bash
+        #include backup-1.sh
+        #include backup-source-1.sh
+        #include backup-mirror-1.sh
+
+        if [ -n "$CONFIG_FILE" ]; then export RCLONE_CONFIG=$CONFIG_FILE; fi
+        # Older versions of rclone ignore these variables, but would refuse the options.
+        export RCLONE_PARTIAL_SUFFIX=.part$job_hash RCLONE_LOCAL_NO_CHECK_UPDATED=true
+        # This remote presents each link of the source as a file NAME.rclonelink, which any storage accepts.
+        export RCLONE_CONFIG_CHRONOSSOURCE_TYPE=local RCLONE_CONFIG_CHRONOSSOURCE_LINKS=true
+        mirror() { rclone "$@" -- chronossource:. "$DESTINATION"; }
+
+        clear_leftovers() {
+          if [[ $(rclone backend features -- "$DESTINATION" 2>/dev/null) == *'"PartialUploads": true'* ]]; then
+            rclone delete --retries=1 --include="*$RCLONE_PARTIAL_SUFFIX" -- "$DESTINATION" 2>/dev/null || true
+          fi
+        }
+
+        # Status 3 means that the directory does not exist yet.
+        measure_mirror() {
+          local size
+          size=$(rclone size --quiet --json -- "$DESTINATION" 2>&1) || { (($? == 3)) && return; fail "$size"; }
+          [[ $size =~ \"count\":([0-9]+),\"bytes\":([0-9]+) ]] || fail "rclone size returned $size"
+          mirror_files=${BASH_REMATCH[1]} mirror_bytes=${BASH_REMATCH[2]}
+        }
+
+        transfer() { mirror copy --stats-log-level=NOTICE --stats-one-line || is_complete=false; }
+
+        # rclone has compared the checksum of each file that it transferred. It fails if it finds differences.
+        differences() {
+          local paths
+          if $is_empty; then return; fi
+          paths=$(mirror check --quiet --one-way --size-only --differ=- --missing-on-dst=-) || [ -n "$paths" ] || return
+          echo "$paths"
+        }
+
+        delete_extra_files() { mirror sync --ignore-existing --exclude-from=<(linked_contents); }
+
+        restore_command() {
+          echo "mkdir restored && $(quoted rclone copy ${CONFIG_FILE:+--config "$CONFIG_FILE"} "$DESTINATION") :local,links:restored"
+        }
+
+        back_up
+---
+category: backup
+name: rclone-copy
 version: "1.0.0"
 title: Cloud storage copy with rclone
 description: >-

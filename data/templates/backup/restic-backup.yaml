@@ -1,5 +1,173 @@
 category: backup
 name: restic-backup
+version: "2.0.0"
+changes: >-
+  Reports its size and restore command, and deletes nothing after a copy that is far smaller.
+  Removes stale locks, and waits for other jobs that use the repository.
+title: restic backup
+description: >-
+  A workflow that backs up a directory to an encrypted restic repository, checks the repository, and
+  then removes old snapshots.
+icon: backup
+tags: [files, snapshot, s3, workflow, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The program restic (Debian package restic), and a repository that was created with restic init.
+  - Read access to all files. If one cannot be read, the run fails and its snapshot gets the tag
+    incomplete.
+  - The repository's password, stored as a secret. Enter it as ${secret:NAME}.
+documentation: https://restic.readthedocs.io/en/stable/040_backup.html
+variables:
+  source: {title: Directory to back up, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  repository: {title: Repository, description: "An absolute path, or a location that starts with sftp:, s3: or rest:.", required: true, example: /mnt/backup/restic, pattern: "(/|[a-z0-9]+:).+"}
+  password: {type: secret, title: Password secret, description: "A reference to the stored secret that has the repository's password.", required: true, example: "${secret:restic}"}
+  access_key: {type: secret, title: S3 access key ID secret, description: "A reference to a stored secret. Needed only for S3.", example: "${secret:s3-key-id}"}
+  secret_key: {type: secret, title: S3 secret access key secret, description: "A reference to a stored secret. Needed only for S3.", example: "${secret:s3-key}"}
+  keep_daily: {type: integer, title: Daily snapshots to keep, default: 7, min: 1}
+  keep_weekly: {type: integer, title: Weekly snapshots to keep, default: 4, min: 0}
+  keep_monthly: {type: integer, title: Monthly snapshots to keep, default: 6, min: 0}
+  check_percent: {type: integer, title: Percentage of the data to read back as a check, default: 5, min: 1, max: 100}
+  min_size_percent: {type: integer, title: "Minimum size, as a percentage of the last verified copy", description: "Nothing is deleted after a smaller copy. 0 accepts any size.", default: 50, min: 0, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 12h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 1 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_readable "$SOURCE"
+  need_program restic && need "the repository exists, and the password opens it" restic --no-lock --no-cache cat config
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  kind: workflow
+  nodes:
+    backup:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          SOURCE: "{{source}}"
+        run: |
+          #!/bin/bash
+          #include backup-1.sh
+          #include backup-source-1.sh
+          #include restic-1.sh
+
+          clear_leftovers() { command restic unlock --quiet; }
+
+          make_copy() {
+            local status=0
+            measure_source
+            find_outside_links
+            restic backup --tag="$unverified_tag" -- "$PWD" || status=$?
+            # Status 3 means that the snapshot lacks files that could not be read.
+            ((status == 0 || status == 3)) || exit $status
+            if ((status == 3)) && ! grep -qvE 'no such file or directory$|^Warning: at least one' <<<"$errors"; then
+              warn_about "Files were deleted during the backup" "$errors"
+            elif ((status == 3)); then
+              is_complete=false
+              select_newest "$unverified_tag"
+              restic tag --add=incomplete "$snapshot"
+            fi
+            select_newest "$unverified_tag"
+            report files "$files"
+            report bytes "$bytes"
+          }
+
+          copy_step
+    check:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          MIN_SIZE_PERCENT: "{{min_size_percent}}"
+          CHECK_PERCENT: "{{check_percent}}"
+        run: |
+          #!/bin/bash
+          #include backup-1.sh
+          #include restic-1.sh
+
+          verify_copy() { restic check --read-data-subset="$CHECK_PERCENT%"; }
+          bytes_of() { restic stats --json "$1" | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p'; }
+
+          compare_sizes() {
+            local last new_bytes old_bytes=0
+            last=$(snapshots --tag="$verified_tag" | tail -n 1)
+            new_bytes=$(bytes_of "$snapshot")
+            if [ -n "$last" ]; then old_bytes=$(bytes_of "$last"); fi
+            ((new_bytes > 0)) || is_empty=true
+            compare bytes "$new_bytes" "$old_bytes"
+          }
+
+          # Changing a snapshot's tags gives it a new ID.
+          mark_verified() {
+            restic tag --set="$verified_tag" "$snapshot"
+            select_newest "$verified_tag"
+          }
+
+          select_newest "$unverified_tag"
+          report_copy false
+          verify_step
+    prune:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          KEEP_DAILY: "{{keep_daily}}"
+          KEEP_WEEKLY: "{{keep_weekly}}"
+          KEEP_MONTHLY: "{{keep_monthly}}"
+        run: |
+          #!/bin/bash
+          #include backup-1.sh
+          #include restic-1.sh
+
+          all=$(snapshots --tag="$verified_tag" --tag="$unverified_tag")
+          verified=$(snapshots --tag="$verified_tag")
+          if [ "${all##*$'\n'}" != "${verified##*$'\n'}" ]; then
+            echo "The newest snapshot is not verified, so none is removed."
+            exit
+          fi
+
+          # Unverified snapshots do not count, and are removed once enough verified ones are newer.
+          if (($(wc -l <<<"$verified") >= KEEP_DAILY)); then
+            oldest_daily=$(tail -n "$KEEP_DAILY" <<<"$verified" | sed -n 1p)
+            if outdated=$(sed "/$oldest_daily/,\$d" <<<"$all" | grep -vxF "$verified"); then restic forget $outdated; fi
+          fi
+          restic forget --prune --tag="$verified_tag" --keep-daily="$KEEP_DAILY" \
+            --keep-weekly="$KEEP_WEEKLY" --keep-monthly="$KEEP_MONTHLY"
+  edges: [backup -> check, check -> prune]
+---
+category: backup
+name: restic-backup
 version: "1.0.0"
 title: restic backup
 description: >-

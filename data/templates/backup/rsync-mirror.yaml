@@ -1,5 +1,114 @@
 category: backup
 name: rsync-mirror
+version: "2.0.0"
+changes: >-
+  Reports its size and restore command, and deletes nothing after a copy that is far smaller.
+  Compares the mirror with its source before it deletes.
+title: Directory mirror with rsync
+description: >-
+  Copies new and changed files to another directory, or to another host over SSH. Earlier versions
+  of a file are not kept.
+icon: sync
+tags: [files, sync, ssh, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The program rsync, on both hosts (Debian package rsync).
+  - For another host, an SSH key without a passphrase and an entry in known_hosts, both for the
+    operating system user.
+documentation: https://download.samba.org/pub/rsync/rsync.1
+variables:
+  source: {title: Directory to copy, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  destination: {title: Destination, description: "An absolute path, or user@host:path.", required: true, example: "backup@nas.example.org:/backups/app", pattern: "/.+|[^-/][^/]*:.+"}
+  delete: {type: boolean, title: Delete files that are no longer in the source, description: "Also deletes all other files at the destination.", default: false}
+  min_size_percent: {type: integer, title: "Minimum size, as a percentage of the last verified copy", description: "Nothing is deleted after a smaller copy. 0 accepts any size.", default: 50, min: 0, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 6h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 * * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_readable "$SOURCE"
+  need_program rsync || exit
+  if [[ $DESTINATION != /* ]]; then
+    need "$DESTINATION can be reached" rsync --dry-run --dirs --exclude='*' --protect-args \
+      --rsh="ssh -o BatchMode=yes" -- / "$DESTINATION/"
+  elif [ -e "$DESTINATION" ]; then
+    need_directory "$DESTINATION"
+  else
+    need_directory "$(dirname "$DESTINATION")"
+  fi
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        SOURCE: "{{source}}"
+        DESTINATION: "{{destination}}"
+        DELETE: "{{delete}}"
+        MIN_SIZE_PERCENT: "{{min_size_percent}}"
+      run: |
+        #!/bin/bash
+        #include backup-1.sh
+        #include backup-source-1.sh
+        #include backup-mirror-1.sh
+
+        partial=.partial-$job_hash
+
+        # Status 24 means that a file was deleted from the source meanwhile.
+        rsync() { command rsync --protect-args --rsh="ssh -o BatchMode=yes" "$@" || { set -- $?; return $(($1 == 24 ? 0 : $1)); }; }
+        mirror() {
+          rsync --archive --hard-links --filter="protect /$partial/" --filter='protect /lost+found/' \
+            --filter='merge -' "$@" -- ./ "$DESTINATION/" < <(linked_contents | sed 's/^/protect /')
+        }
+
+        # Unfinished files have a directory of their own, so that they can be told from the user's.
+        # partial_directory present|absent
+        partial_directory() {
+          local model status=0
+          model=$(mktemp -d) || return
+          [ "$1" = absent ] || mkdir "$model/$partial"
+          rsync --recursive --delete --include="/$partial/***" --exclude='*' -- "$model/" "$DESTINATION/" \
+            &>/dev/null || status=$?
+          rm -r "$model"
+          return $status
+        }
+
+        clear_leftovers() { partial_directory absent || true; }
+
+        measure_mirror() {
+          mirror_files=$(mirror --dry-run --delete --itemize-changes |
+            awk -v files="$files" '/^\*deleting .*[^\/]$/ { files++ } /^.[fL]\+/ { files-- } END { print files }') || true
+          # A destination that accepts only uploads cannot be listed.
+          mirror_bytes=$(rsync --list-only --recursive --no-human-readable -- "$DESTINATION/" 2>/dev/null |
+            awk '/^-/ { bytes += $2 } END { printf "%.0f", bytes }') || true
+        }
+
+        transfer() {
+          local options=(--stats)
+          if partial_directory present; then options+=(--temp-dir="$partial"); fi
+          # This lets a file replace a directory of the same name.
+          if $DELETE && [ -z "$shrinkage" ]; then options+=(--force); fi
+          mirror "${options[@]}" || is_complete=false
+        }
+
+        differences() { mirror --dry-run --size-only --itemize-changes | sed -n 's/^[<>]f[^ ]* //p'; }
+        delete_extra_files() { mirror --existing --ignore-existing --delete-after --verbose; }
+        restore_command() { echo "mkdir restored && $(quoted rsync -aHs "$DESTINATION/" restored)"; }
+
+        back_up
+---
+category: backup
+name: rsync-mirror
 version: "1.0.0"
 title: Directory mirror with rsync
 description: >-

@@ -1,5 +1,94 @@
 category: backup
 name: tar-archive
+version: "2.0.0"
+changes: >-
+  Reports its size and restore command, and deletes nothing after a copy that is far smaller. A file
+  that changes during the backup is a warning instead of a failure.
+title: Directory backup with tar
+description: >-
+  Packs a directory into a compressed archive, compares the archive with the files, and then deletes
+  the oldest archives.
+icon: folder_zip
+tags: [files, folder, gzip, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - GNU tar and gzip.
+  - Read access to all files.
+  - A backup directory outside the directory that is archived.
+documentation: https://www.gnu.org/software/tar/manual/
+variables:
+  source: {title: Directory to back up, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  directory: {title: Backup directory, description: "It must exist. Files are named after the job and the time. Use an absolute path.", required: true, example: /var/backups/shop, pattern: "/.*"}
+  keep: {type: integer, title: Backups to keep, default: 14, min: 1}
+  min_size_percent: {type: integer, title: "Minimum size, as a percentage of the last verified copy", description: "Nothing is deleted after a smaller copy. 0 accepts any size.", default: 50, min: 0, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 6h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 3 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_readable "$SOURCE"
+  need_program tar
+  need_program gzip
+  need_directory "$DIRECTORY"
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        SOURCE: "{{source}}"
+        DIRECTORY: "{{directory}}"
+        KEEP: "{{keep}}"
+        MIN_SIZE_PERCENT: "{{min_size_percent}}"
+      run: |
+        #!/bin/bash
+        #include backup-1.sh
+        #include backup-files-1.sh
+        #include backup-source-1.sh
+
+        extension=tar.gz
+
+        # The status of tar is 1 if a file has changed, and 2 after an error.
+        write_copy() {
+          local messages status=0
+          measure_source
+          [[ $(cd "$DIRECTORY" && pwd -P)/ != "${PWD%/}"/* ]] || fail "Choose a backup directory outside $SOURCE."
+          find_outside_links
+          messages=$(tar --create --gzip --file=- . 2>&1 >"$partial") || status=$?
+          if ((status > 1)); then
+            echo "$messages" >&2
+            tar --list --gzip --file=- <"$partial" &>/dev/null || fail "The archive could not be written to $DIRECTORY."
+            is_complete=false
+          else
+            warn_about "Some files are not in the archive as they were" "$messages"
+          fi
+          report files "$files"
+        }
+
+        verify_copy() {
+          local differences status=0
+          differences=$(tar --compare --gzip --file=- <"$copy" 2>&1) || status=$?
+          # A file that is deleted while it is compared also causes an error.
+          if ((status > 1)); then tar --list --gzip --file=- <"$copy" >/dev/null; fi
+          if ((status > 0)); then judge_differences "$differences"; fi
+        }
+
+        restore_command() { echo "mkdir restored && $(quoted tar -xpzf "$copy" -C restored)"; }
+
+        back_up
+---
+category: backup
+name: tar-archive
 version: "1.0.0"
 title: Directory backup with tar
 description: >-

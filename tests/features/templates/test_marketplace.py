@@ -108,7 +108,8 @@ def test_featured_templates_are_listed_first() -> None:
 
 
 def test_a_template_is_tested_with_its_real_program_or_marked_as_untested() -> None:
-    tests = Path(__file__).with_name("test_programs_integration.py").read_text()
+    modules = ("test_programs_integration.py", "backup_subjects.py")
+    tests = "".join(Path(__file__).with_name(name).read_text() for name in modules)
     tested = {ref for ref in CATALOG if f'"{ref}"' in tests}
     assert tested == {ref for ref, shelf in CATALOG.items() if "untested" not in shelf.newest.tags}
 

@@ -75,3 +75,22 @@ def postgres(password: str, tls: tuple[Path, Path]) -> Iterator[Server]:
             yield server
         finally:
             server.stop(signal.SIGQUIT)
+
+
+@contextmanager
+def standby(primary: Server, password: str) -> Iterator[Server]:
+    """Run a hot standby that streams from a server of `postgres`."""
+    program, user = Path(primary._command[0]), primary._user
+    (port,) = free_ports(1)
+    with quick_folder() as folder:
+        if user:
+            shutil.chown(folder, user, user)
+        login = f"host=127.0.0.1 port={primary.port} user={USER} password={password}"
+        copy = [program.with_name("pg_basebackup"), "-d", login, "-D", "data", "-RN", "-c", "fast"]
+        subprocess.run(copy, check=True, cwd=folder, user=user, group=user)
+        command = [str(program), "-D", "data", "-h", "127.0.0.1", "-p", str(port), "-k", ""]
+        server = _Postgres(command, port, folder, user=user).start()
+        try:
+            yield server
+        finally:
+            server.stop(signal.SIGQUIT)
