@@ -27,8 +27,8 @@ from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.view import View
 
-_TEMPLATED_HOST: Final = re.compile(r"[^/?#]*//[^/?#]*\$\{")
-"""Matches a URL whose host is not known until the request is sent."""
+_TEMPLATED_HOST: Final = re.compile(r"(?:[^/?#]*//[^/?#]*)?\$\{|/")
+"""Matches a URL whose host is not known until the request is sent, or a path on it."""
 _SECRET_HOST_HINT: Final = (
     "call a host that the secret allows, or allow this one with chronosctl config secret set --host"
 )

@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from engine.core import limits
-from engine.model.credentials.references import uses_level_4_syntax
+from engine.model.credentials.references import REFERENCE, uses_level_4_syntax
 from engine.model.jobs.job import Concurrency, JobSpec, Target
 from engine.model.runs.inputs import run_values_read
 from engine.timing.dialects import Dialect, has_wrapping_range
@@ -93,6 +93,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field undoes of a workflow step"))
     if spec.steps and spec.target and _has_step_with(spec.target, "success_condition"):
         requirements.append((5, "the field success_condition of a workflow step"))
+    if spec.secrets and any(REFERENCE.fullmatch(part.webhook.url) for part in spec.parts):
+        requirements.append((6, "a secret as the whole URL"))
     if any(step.metrics for step in spec.steps.values()):
         requirements.append((6, "the field metrics of a workflow step"))
     if (spec.success_condition or spec.steps) and any(map(_checks_reported_values, spec.parts)):

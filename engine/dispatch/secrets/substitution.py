@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import lru_cache
 from typing import Final, NamedTuple, TypeVar
+from urllib.parse import urlsplit
 
 import msgspec
 from msgspec import structs
@@ -140,6 +141,7 @@ def with_secrets(
         if values or spec.has_escapes
         else written
     )
+    url_parts = _secret_url_parts(written.url, webhook.url) if written.url.startswith("${") else ()
     # Check this here: the sender's error would name the host, which is part of a secret.
     is_moved = bounds and host_port_of(webhook.url) != host_port_of(written.url)
     if is_moved and host_restriction_error(bounds, webhook.url):
@@ -151,7 +153,19 @@ def with_secrets(
         webhook = structs.replace(webhook, auth=static_auth_of(server))
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook))
     request = structs.replace(request, job=job, bounds=bounds, server=server, secrets=values)
-    return request, (*values.values(), *credentials_of(server))
+    return request, (*values.values(), *credentials_of(server), *url_parts)
+
+
+def _secret_url_parts(reference: str, url: str) -> tuple[str, ...]:
+    """Return the path and query of a URL that is a secret, since results show them separately.
+
+    Raises:
+        Unsendable: the secret is not an HTTP URL.
+    """
+    if host_port_of(url) is None or " " in url or not url.isprintable():
+        reason = f"{reference} is not a URL; store one line that begins with http:// or https://"
+        raise Unsendable(reason, is_final=True)
+    return tuple(part for part in urlsplit(url)[2:4] if part)
 
 
 def with_server(

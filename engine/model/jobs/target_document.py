@@ -19,7 +19,7 @@ from engine.model.credentials.redaction import (
     revealed_headers,
     revealed_url,
 )
-from engine.model.credentials.references import SECRETS
+from engine.model.credentials.references import REFERENCE, SECRETS
 from engine.model.jobs.cloudevent import validate_event_attributes
 from engine.model.jobs.job import (
     HEARTBEAT,
@@ -184,7 +184,7 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
     if connection:
         # Accept the form in which runs display the URL, since users may copy it back.
         url, hint = url.removeprefix(f"http:{connection}"), "a path there, e.g. /run"
-    reason = _url_problem(url, connection)
+    reason = "" if REFERENCE.fullmatch(url) and not connection else _url_problem(url, connection)
     if reason and not any(p.field == reader.path_of("url") for p in reader.problems):
         reader.add_problem("url", reason, hint)
     method = match_spelling(reader.text("method") or "GET", METHODS)
@@ -291,6 +291,8 @@ def _endpoint(url: str) -> str:
     >>> _endpoint("https://bob:pw@Example.org/run"), _endpoint("/runs/{execution_id}")
     ('https://example.org:443', '')
     """
+    if REFERENCE.fullmatch(url):  # each secret may name a different server
+        return url
     try:
         parts = urlsplit(url)
         port = parts.port or {"http": 80, "https": 443}.get(parts.scheme)

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any, Final
 
 from engine.core.ids import Instant
+from engine.model.credentials.references import REFERENCE
 from engine.model.jobs.job import Document
 
 CATEGORIES: Final = (
@@ -53,6 +54,10 @@ class Variable:
     least: int | str | None = None
     most: int | str | None = None
     choices: tuple[str | int, ...] = ()
+
+    def is_reference(self, value: object) -> bool:
+        """Return whether this is a secret variable whose value is only known when the job runs."""
+        return self.type is VariableType.SECRET and bool(REFERENCE.fullmatch(str(value)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

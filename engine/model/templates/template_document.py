@@ -469,6 +469,8 @@ def _check_text(variable: Variable, value: str) -> None:
         raise _InvalidValue(
             f"is longer than {limits.TEMPLATE_VALUE.maximum} characters", "shorten it"
         )
+    if variable.is_reference(value):
+        return
     if kind is VariableType.SECRET:
         label = "it"
         if value == HIDDEN:

@@ -3,7 +3,8 @@
 Each value is encoded for its position. It is percent-encoded in a URL's path and query (existing
 escapes in the path are preserved), JSON-encoded in a body that the template writes as an object,
 and unchanged elsewhere. A string that consists of a single placeholder becomes the value itself,
-with its type.
+with its type. A reference in a secret variable is not encoded, because the node that sends the
+request must recognize it.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import json
 import re
 from collections.abc import Callable, Container, Iterator, Mapping
 from typing import Any, Final, TypeAlias
-from urllib.parse import parse_qsl, quote, unquote, urlencode
+from urllib.parse import parse_qsl, quote, quote_plus, unquote, urlencode
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import COMMAND, Document
@@ -136,9 +137,20 @@ def _render_webhook(
         filled["url"] = _render_url(template, webhook["url"], values)
     if isinstance(filled.get("body"), Mapping | list):
         filled["body"] = _encode_body(filled["body"], _is_form(webhook))
+        for reference in _references(template, values).values() if _is_form(webhook) else ():
+            filled["body"] = filled["body"].replace(quote_plus(reference), reference)
     elif "body" in filled:
         filled["body"] = as_text(filled["body"])
     return filled
+
+
+def _references(template: Template, values: Mapping[str, Any]) -> dict[str, str]:
+    """Return the values of the secret variables that refer to a stored secret."""
+    return {
+        variable.name: values[variable.name]
+        for variable in template.variables
+        if variable.is_reference(values.get(variable.name))
+    }
 
 
 def _substitute(tree: Any, values: Mapping[str, Any]) -> Any:
@@ -175,7 +187,7 @@ def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str
             continue
         value = as_text(values[piece])
         so_far = "".join(written)
-        if _AUTHORITY.fullmatch(so_far):
+        if _AUTHORITY.fullmatch(so_far) or piece in _references(template, values):
             written.append(str(value).rstrip("/") if _is_url(template, piece) else str(value))
         else:
             written.append(quote(str(value), safe="" if "?" in so_far else "/%"))
