@@ -19,7 +19,13 @@ DAY = datetime.timedelta(days=1)
 class Authority:
     """A CA that issues certificates into a folder. Its own certificate is at `file`."""
 
-    def __init__(self, folder: Path, name: str = "authority"):
+    def __init__(
+        self,
+        folder: Path,
+        name: str = "authority",
+        remaining: datetime.timedelta = DAY,
+        parent: Authority | None = None,
+    ):
         folder.mkdir(exist_ok=True)
         self.folder = folder
         self._key = ec.generate_private_key(ec.SECP256R1())
@@ -33,7 +39,9 @@ class Authority:
             encipher_only=False,
             decipher_only=False,
         )
-        certificate = self._signed(self._name, self._key, [(constraints, True), (usage, True)])
+        certificate = (parent or self)._signed(
+            self._name, self._key, [(constraints, True), (usage, True)], remaining
+        )
         self.file = folder / f"{name}.pem"
         self.file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 

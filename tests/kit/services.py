@@ -118,7 +118,7 @@ def one_of(*values: str) -> re.Pattern[str]:
     return re.compile("|".join(map(re.escape, values)))
 
 
-SNAPSHOT = r"/_snapshot/[a-z0-9._-]+/%3C[a-z0-9-]+-%7Bnow%2Fd%7D%3E"
+SNAPSHOT = r"/_snapshot/[a-z0-9._-]+/%3C[a-z0-9-]+-%7Bnow%7Byyyy\.MM\.dd%7D%7D%3E"
 GITHUB = {
     "Accept": r"application/vnd\.github\+json",
     "X-GitHub-Api-Version": r"2022-11-28",
@@ -787,6 +787,7 @@ class Peer:
             def answer(self) -> None:
                 body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
                 peer.calls += 1
+                peer.received = self.path, dict(self.headers), body
                 assert peer.service is not None
                 peer.faults = peer.service.faults(self.command, self.path, self.headers, body)
                 text = json.dumps(peer.faults).encode() if peer.faults else peer.reply

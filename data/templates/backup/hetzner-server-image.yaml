@@ -6,7 +6,7 @@ description: >-
   Starts creating a snapshot image of a Hetzner Cloud server, with a label that you choose. The run
   does not wait for the result.
 icon: dns
-tags: [hetzner, vm, snapshot, starts-only, untested]
+tags: [hetzner, vm, snapshot, starts-only, untested, unconfirmed]
 documentation: https://docs.hetzner.cloud/reference/cloud#server-actions-create-image-from-a-server
 variables:
   server: {type: integer, title: Server, description: The numeric ID of the server., required: true, example: 42, min: 1}

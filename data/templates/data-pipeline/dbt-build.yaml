@@ -1,5 +1,97 @@
 category: data-pipeline
 name: dbt-build
+version: "1.1.0"
+title: dbt build
+description: >-
+  Builds and tests the models of a dbt Core project. The run fails if a model or a test fails, or if
+  the selection matches nothing.
+changes: >-
+  The project's own warn_error and warn_error_options settings apply. The run reports dbt's totals
+  as metrics, and its warnings and skipped nodes as a warning. Stopping a run cancels its queries.
+icon: account_tree
+tags: [sql, transform, warehouse, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - dbt Core 1.8 or later with the adapter for your database, and the project's packages (dbt deps).
+  - A profiles.yml in the project or in ~/.dbt. It can read the password with
+    env_var('DBT_ENV_SECRET_PASSWORD').
+documentation: https://docs.getdbt.com/reference/commands/build
+variables:
+  project: {title: Project directory, description: "Use an absolute path.", required: true, example: /srv/analytics, pattern: "/.*"}
+  select: {title: Selection, description: "If empty, the whole project is built.", example: "tag:nightly"}
+  target: {title: Target, description: "If empty, the default target of the profile is used.", example: prod}
+  password: {type: secret, title: Password secret, description: "A reference to a stored secret, which dbt receives as DBT_ENV_SECRET_PASSWORD.", example: "${secret:warehouse}"}
+  dbt: {title: dbt program, description: "To use a virtual environment, give the absolute path of the program in it.", default: dbt, example: /srv/analytics/.venv/bin/dbt, pattern: "/.+|[A-Za-z][A-Za-z0-9._-]*"}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 4h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 5 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_program "$DBT"
+  need_readable "$PROJECT/dbt_project.yml" && cd "$PROJECT" || exit
+  log_in() {
+    "$DBT" debug --connection --no-use-colors --no-send-anonymous-usage-stats --log-level-file=none \
+      --log-path="${TMPDIR:-/tmp}" ${TARGET:+"--target=$TARGET"} | tail -n 12
+  }
+  need "dbt can log in to the database" log_in
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        PROJECT: "{{project}}"
+        SELECT: "{{select}}"
+        TARGET: "{{target}}"
+        DBT: "{{dbt}}"
+        DBT_ENV_SECRET_PASSWORD: "{{password}}"
+      run: |
+        #!/bin/bash
+        set -euo pipefail
+        #include report-1.sh
+        cd "${PROJECT:?}"
+        options=(--no-use-colors)
+        if [ -n "$SELECT" ]; then options+=(--select="$SELECT"); fi
+        if [ -n "$TARGET" ]; then options+=(--target="$TARGET"); fi
+        output=$(mktemp)
+        trap 'rm "$output"' EXIT
+
+        # dbt cancels its queries only on SIGINT, which a background process ignores without job control.
+        trap 'kill -INT -- "-$!"; wait "$!"; exit 143' TERM
+        exec 3> >(trap '' TERM; exec tee "$output")
+        copier=$!
+        set -m
+        (trap '' TERM; exec "$DBT" build "${options[@]}") >&3 &
+        set +m
+        exec 3>&-
+        status=0
+        wait "$!" || status=$?
+        for _ in {1..50}; do kill -0 "$copier" 2>/dev/null || break; sleep 0.1; done
+
+        totals='PASS=([0-9]+) WARN=([0-9]+) ERROR=([0-9]+) SKIP=([0-9]+)'
+        if [[ $(grep -F 'Done. PASS=' "$output") =~ $totals ]]; then
+          read -r passed warned failed skipped <<<"${BASH_REMATCH[*]:1}"
+          for name in passed warned failed skipped; do report "$name" "${!name}"; done
+          if ((warned || skipped)); then warn "dbt warned about $warned nodes and skipped $skipped."; fi
+        fi
+        if grep -q 'The selection criterion .* does not match any' "$output"; then
+          echo "Part of the selection matches nothing. Check it with dbt list." >&2
+          exit 1
+        fi
+        exit "$status"
+---
+category: data-pipeline
+name: dbt-build
 version: "1.0.0"
 title: dbt build
 description: >-

@@ -1,5 +1,82 @@
 category: data-pipeline
 name: jupyter-notebook
+version: "1.1.0"
+title: Jupyter notebook
+description: >-
+  Runs all cells of a notebook with papermill, and saves a copy with the results. The run fails if a
+  cell fails.
+changes: >-
+  A parameter that the notebook never mentions fails the run before any cell runs. Cells find the
+  programs of papermill's virtual environment.
+icon: book_2
+tags: [papermill, ipynb, python, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The Python packages papermill and ipykernel, and those that the notebook imports.
+  - To override the notebook's defaults, give the cell that sets them the tag parameters.
+documentation: https://papermill.readthedocs.io/en/latest/usage-execute.html
+variables:
+  notebook: {title: Notebook, description: "Use an absolute path.", required: true, example: /srv/reports/sales.ipynb, pattern: "/[^{}\n]+"}
+  output: {title: Copy with the results, description: "Each run replaces it. Use an absolute path.", required: true, example: /srv/reports/sales-latest.ipynb, pattern: "/[^{}\n]+"}
+  parameters: {title: Parameters, description: "YAML, with one parameter per line.", example: "region: emea", max: 4000}
+  papermill: {title: papermill program, description: "To use a virtual environment, give the absolute path of the program in it.", default: papermill, example: /srv/reports/.venv/bin/papermill, pattern: "/.+|[A-Za-z][A-Za-z0-9._-]*"}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 2h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 6 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_program "$PAPERMILL"
+  need_readable "$NOTEBOOK"
+  need_directory "${OUTPUT%/*}/"
+  need "the copy does not overwrite the notebook" test ! "$NOTEBOOK" -ef "$OUTPUT"
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        NOTEBOOK: "{{notebook}}"
+        OUTPUT: "{{output}}"
+        PARAMETERS: "{{parameters}}"
+        PAPERMILL: "{{papermill}}"
+      run: |
+        #!/bin/bash
+        set -euo pipefail
+        #include report-1.sh
+        if [ "$NOTEBOOK" -ef "$OUTPUT" ]; then
+          echo "The copy would overwrite the notebook. Choose another file for it." >&2
+          exit 1
+        fi
+        programs=${PAPERMILL%/*}
+        if [ -e "$programs/../pyvenv.cfg" ] || [ -d "$programs/../conda-meta" ]; then PATH=$programs:$PATH; fi
+        cd "${NOTEBOOK%/*}/"
+        options=(--no-progress-bar --log-output)
+        if [ -n "$PARAMETERS" ]; then
+          options+=(--parameters_yaml="$PARAMETERS")
+          # Any other error is reported by the real run below.
+          log=$("$PAPERMILL" --prepare-only "${options[@]}" -- "$NOTEBOOK" /dev/null 2>&1) || true
+          sed -n 's/^Passed unknown parameter: //p' <<<"$log" | while read -r name; do
+            if ! sed 's/\\[nt]/ /g' "$NOTEBOOK" | grep -wF -- "$name" >/dev/null; then
+              echo "The notebook has no parameter $name. Correct its name, or remove it." >&2
+              exit 1
+            fi
+            warn "papermill did not find $name in a cell with the tag parameters, so it may have no effect."
+          done
+        fi
+        "$PAPERMILL" "${options[@]}" -- "$NOTEBOOK" "$OUTPUT"
+---
+category: data-pipeline
+name: jupyter-notebook
 version: "1.0.0"
 title: Jupyter notebook
 description: >-

@@ -1,5 +1,59 @@
 category: data-pipeline
 name: python-script
+version: "1.1.0"
+title: Python script
+description: >-
+  Runs a Python script in its own directory, and shows its output as it is written. The run fails on
+  an exception or a nonzero exit status.
+changes: >-
+  The script also finds the programs of its virtual environment.
+icon: code
+tags: [virtualenv, venv, command, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - Python and the script's packages, for example in a virtual environment.
+documentation: https://docs.python.org/3/using/cmdline.html
+variables:
+  script: {title: Script, description: "Use an absolute path.", required: true, example: /srv/app/report.py, pattern: "/.*"}
+  arguments: {title: Arguments, description: "One argument per line, without quotes.", max: 4000}
+  python: {title: Python interpreter, description: "To use a virtual environment, give the absolute path of the program in it.", default: python3, example: /srv/app/.venv/bin/python, pattern: "/.+|[A-Za-z][A-Za-z0-9._-]*"}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 1h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 6 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_program "$PYTHON"
+  need_readable "$SCRIPT"
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        SCRIPT: "{{script}}"
+        ARGUMENTS: "{{arguments}}"
+        PYTHON: "{{python}}"
+      run: |
+        #!/bin/bash
+        set -euo pipefail
+        arguments=()
+        if [ -n "$ARGUMENTS" ]; then mapfile -t arguments < <(printf %s "$ARGUMENTS"); fi
+        if [[ $PYTHON = /* ]]; then PATH=$PATH:${PYTHON%/*}; fi
+        cd "${SCRIPT%/*}/"
+        "$PYTHON" -u "$SCRIPT" "${arguments[@]}"
+---
+category: data-pipeline
+name: python-script
 version: "1.0.0"
 title: Python script
 description: >-

@@ -5,7 +5,7 @@ title: Bitbucket pipeline
 description: >-
   Starts the Bitbucket pipeline for a branch. The run does not wait for the result.
 icon: integration_instructions
-tags: [bitbucket, ci, atlassian, starts-only, untested]
+tags: [bitbucket, ci, atlassian, starts-only, untested, unconfirmed]
 documentation: https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pipelines/
 variables:
   repository: {title: Repository, description: workspace/repository, required: true, example: acme/website, pattern: "[a-z0-9_-]+/[a-z0-9_.-]+"}

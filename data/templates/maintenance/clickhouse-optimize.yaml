@@ -8,6 +8,8 @@ changes: >-
   The run fails if ClickHouse reports an error after it has sent status 200.
 icon: tune
 tags: [clickhouse, sql, untested]
+requirements:
+  - ClickHouse continues the statement if the run is cancelled or times out.
 documentation: https://clickhouse.com/docs/sql-reference/statements/optimize
 variables:
   clickhouse_url: {type: url, title: ClickHouse, required: true, example: "https://clickhouse.example.org:8443"}

@@ -18,6 +18,10 @@ variables:
   timeout: {type: duration, title: Timeout, default: 1h, min: 1s}
   schedule: {type: cron, title: Schedule, default: "0 5 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+check: |
+  #!/bin/bash
+  #include check.sh
+  need_program "$PROGRAM"
 job:
   schedule: "{{schedule}}"
   timezone: "{{timezone}}"

@@ -6,7 +6,7 @@ description: >-
   Pings a heartbeat, so that Jira Service Management opens an alert when the pings stop. The run
   does not wait for the ping to be processed.
 icon: emergency
-tags: [jira, atlassian, heartbeat, dead-man, starts-only, untested]
+tags: [jira, atlassian, heartbeat, dead-man, starts-only, untested, unconfirmed]
 documentation: https://developer.atlassian.com/cloud/jira/service-desk-ops/rest/v2/api-group-heartbeats/
 variables:
   cloud: {title: Site, description: "The cloudId, from https://<site>.atlassian.net/_edge/tenant_info", required: true, example: 35273b54-3f06-40d2-880f-dd28cf8daafa, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}

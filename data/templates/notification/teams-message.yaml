@@ -6,7 +6,7 @@ description: >-
   Posts a message to a Microsoft Teams channel through a Teams workflow with a webhook trigger. The
   run does not wait for the result.
 icon: groups
-tags: [teams, microsoft, chat, starts-only, untested]
+tags: [teams, microsoft, chat, starts-only, untested, unconfirmed]
 documentation: https://learn.microsoft.com/en-us/microsoftteams/platform/webhooks-and-connectors/how-to/add-incoming-webhook
 variables:
   webhook_url: {type: secret, title: Webhook URL, description: The URL of the Teams workflow., required: true, pattern: "https://\\S+", example: "https://prod-01.westeurope.logic.azure.com/workflows/0123abcd/triggers/manual/paths/invoke?api-version=2016-06-01&sig=XXXX"}

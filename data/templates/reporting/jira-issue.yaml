@@ -5,7 +5,7 @@ title: Recurring Jira issue
 description: >-
   Creates a Jira issue, such as a monthly access review.
 icon: assignment
-tags: [jira, atlassian, review, untested]
+tags: [jira, atlassian, review, untested, unconfirmed]
 documentation: https://developer.atlassian.com/cloud/jira/platform/rest/v3/api-group-issues/#api-rest-api-3-issue-post
 variables:
   site: {type: url, title: Jira, required: true, example: "https://acme.atlassian.net"}

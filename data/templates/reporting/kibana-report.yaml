@@ -6,7 +6,7 @@ description: >-
   Queues a report, using the POST URL that you copy from Kibana. The run does not wait for the
   result.
 icon: picture_as_pdf
-tags: [kibana, elasticsearch, report, starts-only, untested]
+tags: [kibana, elasticsearch, report, starts-only, untested, unconfirmed]
 documentation: https://www.elastic.co/docs/explore-analyze/report-and-share/automating-report-generation
 variables:
   kibana_url: {type: url, title: Kibana, required: true, example: "https://kibana.example.org:5601"}

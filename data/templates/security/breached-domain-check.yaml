@@ -6,7 +6,7 @@ description: >-
   Checks Have I Been Pwned for breached addresses in a verified domain. The run succeeds if there
   are none (404), and fails if there are some (200).
 icon: gpp_maybe
-tags: [hibp, breach, domain, untested]
+tags: [hibp, breach, domain, untested, unconfirmed]
 documentation: https://haveibeenpwned.com/API/v3#BreachedDomain
 variables:
   domain: {title: Domain, required: true, example: example.org, pattern: "[A-Za-z0-9.-]+\\.[A-Za-z]{2,}"}

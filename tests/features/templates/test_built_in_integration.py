@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import count
 from typing import Any
+from urllib.parse import unquote
 
 import pytest
 from msgspec import structs
 
 from app.features.templates.marketplace import built_in, job_from_template
 from engine.core.clock import SystemClock
+from engine.core.errors import InvalidDocument
 from engine.dispatch.dispatcher import Request, WorkerLimits
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
+from engine.model.credentials.references import secrets_in_webhook
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
@@ -68,13 +74,19 @@ def service() -> Iterator[Peer]:
 
 
 @pytest.fixture
-def results() -> Iterator[tuple[Worker, list[AttemptResult]]]:
+def secrets():
+    return {}
+
+
+@pytest.fixture
+def results(secrets) -> Iterator[tuple[Worker, list[AttemptResult]]]:
     collected: list[AttemptResult] = []
     worker = Worker(
         limits=WorkerLimits(),
         clock=SystemClock(),
         may_send=lambda: True,
         on_results=collected.extend,
+        resolver=Resolver(open_secret=lambda name: Secret(secrets[name])),
     )
     worker.start()
     yield worker, collected
@@ -158,6 +170,76 @@ def test_a_failure_inside_a_successful_reply_fails_the_run(ref, service, results
         results[1].clear()
         error = send_attempt(job, *results).error
         assert error.partition(":")[0] == ("the success condition is false" if index else "")
+
+
+def send_to_mock(template, values, service, results):
+    """Send a template's request to the mock instead of its own host, and return the result."""
+    job = build_job(template, values)
+    webhook = structs.replace(job.spec.webhook, url=service.instead_of(job.spec.webhook.url)[0])
+    names = tuple(secrets_in_webhook(webhook, "default"))
+    spec = structs.replace(job.spec, webhook=webhook, secrets=names)
+    results[1].clear()
+    return send_attempt(structs.replace(job, spec=spec), *results)
+
+
+def test_every_secret_variable_sends_a_stored_secret_like_a_literal_one(service, results, secrets):
+    def received(template, values):
+        service.expect(SERVICES[template.ref])
+        send_to_mock(template, values, service, results)
+        assert service.calls == 1, template.ref
+        path, headers, body = service.received
+        return unquote(path), headers, body
+
+    for template in (entry.newest for entry in built_in()):
+        for variable in template.variables:
+            if variable.type is not VariableType.SECRET:
+                continue
+            values = samples(template)
+            referring = values | {variable.name: "${secret:stored}"}
+            if "webhook" not in template.job:
+                options = build_job(template, referring).spec.target.options
+                assert "${secret:stored}" in options["env"].values(), template.ref
+                continue
+            if not variable.pattern:
+                values[variable.name] = 'a&b=c+"d\\ %41/#?'.ljust(variable.least or 0, "x")
+            value = values[variable.name]
+            secrets["default/stored"] = service.instead_of(value)[0] if "://" in value else value
+            assert received(template, referring) == received(template, values), template.ref
+
+
+def test_a_stored_secret_is_encoded_in_a_query(service, results, secrets):
+    template = TEMPLATES["integration/netlify-build-hook"]
+    template = replace(
+        template, job=template.job | {"webhook": {"url": service.url + "/?k={{hook}}"}}
+    )
+    secrets["default/stored"] = "a&b+c"
+    service.expect(SERVICES[template.ref])
+    send_to_mock(template, samples(template) | {"hook": "${secret:stored}"}, service, results)
+    assert service.received[0] == "/?k=a%26b%2Bc"
+
+
+def test_a_hidden_token_is_not_retained_when_the_url_becomes_a_secret():
+    template = TEMPLATES["monitoring/grafana-annotation"]
+    webhook = {"url": "${secret:url}", "auth": {"type": "bearer", "token": "***"}}
+    stored = build_job(template, samples(template))
+    with pytest.raises(InvalidDocument, match="the stored value belongs to"):
+        parse_job({"name": template.name, "schedule": "@daily", "webhook": webhook}, stored)
+
+
+def test_jenkins_accepts_a_build_that_is_already_queued(service, results):
+    template = TEMPLATES["integration/jenkins-build"]
+    service.expect(replace(SERVICES[template.ref], status=303))
+    result = send_to_mock(template, samples(template), service, results)
+    assert result.outcome is AttemptOutcome.SUCCESS
+
+
+def test_prefect_supports_basic_authentication(service, results, secrets):
+    template = TEMPLATES["data-pipeline/prefect-flow-run"]
+    secrets["default/stored"] = "b"
+    login = {"authentication": "basic", "username": "a", "password": "${secret:stored}"}
+    service.expect(SERVICES[template.ref])
+    send_to_mock(template, samples(template) | login | {"token": ""}, service, results)
+    assert service.received[1]["Authorization"] == "Basic YTpi"
 
 
 def test_the_mock_rejects_what_the_real_service_would(

@@ -6,24 +6,25 @@ import gzip
 import json
 import os
 import shutil
-import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from copy import copy
 from datetime import timedelta
 from itertools import count
 
 import pytest
 
+from app.features.templates.marketplace import built_in
 from tests.kit.certificates import Authority
-from tests.kit.cluster import Cluster, free_ports
+from tests.kit.cluster import Cluster, free_ports, wait_for
 from tests.kit.command_jobs import ended
 from tests.kit.programs import require_program, require_root
 from tests.kit.servers import PASSWORD, Server, data_tools, quick_folder
-from tests.kit.servers.mariadb import mariadb
 from tests.kit.servers.podman import IMAGE, Podman
 from tests.kit.servers.postgres import USER, postgres
 from tests.kit.servers.sshd import sshd
+from tests.kit.services import SERVICES, peer
 
 pytestmark = pytest.mark.external
 
@@ -33,13 +34,14 @@ QUOTED = '"' + AWKWARD.replace('"', '""') + '"'
 """`AWKWARD` as an identifier in PostgreSQL."""
 SECRET = "${secret:password}"
 NUMBERS = count()
+CHECKS = {entry.newest.ref: entry.newest.check for entry in built_in()}
 
 
 class InstalledJob:
     """A job that is created from a template through the REST API."""
 
     def __init__(self, node, ref, **values):
-        self.node, self.name = node, f"job-{next(NUMBERS)}"
+        self.node, self.ref, self.name = node, ref, f"job-{next(NUMBERS)}"
         self.path = f"/api/v1/jobs/default/{self.name}"
         body = {"name": self.name, "enabled": False, "values": as_strings(values)}
         node.request("POST", f"/api/v1/templates/{ref}/install", json=body)
@@ -49,8 +51,23 @@ class InstalledJob:
         self.node.request("POST", f"{self.path}/template/upgrade", json=body)
         return self
 
+    def start(self):
+        return self.node.request("POST", f"{self.path}/trigger")["id"]
+
     def run(self):
-        return ended(self.node, self.node.request("POST", f"{self.path}/trigger")["id"])
+        run = ended(self.node, self.start())
+        self.metrics, self.warnings = run.get("metrics"), run.get("warnings") or []
+        return run
+
+    def check(self):
+        """Return a copy of the job that runs the template's check instead of its script."""
+        dispatch = self.node.request("GET", self.path)["dispatch"]
+        dispatch[dispatch["type"]]["run"] = CHECKS[self.ref]
+        body = {"name": f"check-{next(NUMBERS)}", "schedule": "@yearly", "dispatch": dispatch}
+        body |= {"enabled": False, "retry_policy": {"max_attempts": 1}}
+        job = copy(self)
+        job.path = "/api/v1/jobs/" + self.node.request("POST", "/api/v1/jobs", json=body)["id"]
+        return job
 
     def succeeds(self):
         """Run the job, and return its output."""
@@ -62,14 +79,6 @@ class InstalledJob:
         run = self.run()
         assert run["status"] == "failed", run["response"]
         assert reason in run["error"] + run["response"]
-
-    def add_old_backups(self, folder, extension):
-        """Create two earlier backups of this job and one of another, and return their paths."""
-        names = (self.name, self.name, f"{self.name}-other")
-        return [
-            write(folder / f"default+{name}-200{year}0101T000000Z.{extension}")
-            for year, name in enumerate(names)
-        ]
 
 
 def as_strings(values):
@@ -95,14 +104,6 @@ def contents(folder):
     return {str(path.relative_to(folder)): path.read_bytes() for path in files}
 
 
-def new_backup(folder, old):
-    """Return the new backup, after checking that only the job's oldest one was deleted."""
-    (backup,) = set(folder.iterdir()) - set(old)
-    assert [file.exists() for file in old] == [False, True, True]
-    assert backup.stat().st_mode & 0o077 == 0
-    return backup
-
-
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     root = tmp_path_factory.mktemp("node")
@@ -119,22 +120,13 @@ def node(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def authority(tmp_path_factory):
-    return Authority(tmp_path_factory.mktemp("authority"))
+    return Authority(tmp_path_factory.mktemp("authority"), remaining=timedelta(days=30))
 
 
 @pytest.fixture
 def folder(tmp_path):
     (tmp_path / AWKWARD).mkdir()
     return tmp_path / AWKWARD
-
-
-@pytest.fixture
-def source(tmp_path):
-    """A directory with files to back up."""
-    directory = tmp_path / f"{AWKWARD} source"
-    write(directory / AWKWARD, "one")
-    write(directory / "sub" / ".hidden", "two")
-    return directory
 
 
 # ---- PostgreSQL ---------------------------------------------------------------------------------
@@ -154,6 +146,15 @@ class Postgres:
     def sql(self, statement, database=AWKWARD):
         return self.run("psql", "-XAtqc", statement, database=database).strip()
 
+    def assert_cancelled(self, job):
+        """Cancel a run while it is in `pg_sleep`, and wait until the server has stopped too."""
+        sleeping = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+        run = job.start()
+        wait_for(lambda: self.sql(sleeping), what="the statement")
+        job.node.request("POST", f"/api/v1/executions/{run}/cancel")
+        ended(job.node, run)
+        wait_for(lambda: not self.sql(sleeping), what="the end of the statement")
+
 
 @pytest.fixture(scope="module")
 def pg(authority):
@@ -167,30 +168,6 @@ def pg(authority):
         yield instance
 
 
-def test_postgres_backup(node, pg, folder):
-    job = InstalledJob(node, "backup/postgres-backup", **pg.values, directory=folder, keep=2)
-    old = job.add_old_backups(folder, "dump")
-    job.change(username="guest").fails("permission denied")
-    assert set(folder.iterdir()) == set(old)
-
-    # This table can be dumped but not restored, because its row no longer meets the constraint.
-    pg.sql(
-        "CREATE FUNCTION allowed() RETURNS bool AS 'SELECT true' LANGUAGE sql;"
-        "CREATE TABLE broken (n int CHECK (allowed())); INSERT INTO broken VALUES (1);"
-        "CREATE OR REPLACE FUNCTION allowed() RETURNS bool AS 'SELECT false' LANGUAGE sql"
-    )
-    job.change(username=USER).fails("violates check constraint")
-    assert set(folder.iterdir()) == set(old)
-
-    pg.sql("DROP TABLE broken; DROP FUNCTION allowed")
-    assert "The restore check passed" in job.succeeds()
-    assert pg.sql("SELECT datname FROM pg_database WHERE datname LIKE 'chronos%'") == ""
-    pg.sql("CREATE DATABASE restored")
-    pg.run("pg_restore", "--dbname=restored", new_backup(folder, old))
-    rows = f"TABLE {QUOTED} ORDER BY n"
-    assert pg.sql(rows, "restored") == pg.sql(rows)
-
-
 def test_postgres_vacuum(node, pg):
     job = InstalledJob(node, "maintenance/postgres-vacuum", **pg.values)
     job.succeeds()
@@ -198,6 +175,35 @@ def test_postgres_vacuum(node, pg):
     job.change(table=AWKWARD).succeeds()
     job.change(username="guest").fails("skipping")
     job.change(table="missing").fails("No table was found")
+    job.check().fails("Failed: the schema public has a table named missing")
+    job.change(table=AWKWARD).check().succeeds()
+    job.change(username="missing").check().fails("Failed: the login")
+
+
+def test_postgres_vacuum_includes_materialized_views(node, pg):
+    pg.sql(
+        "CREATE SCHEMA mixed AUTHORIZATION guest CREATE TABLE items (n int);"
+        "CREATE MATERIALIZED VIEW mixed.totals AS SELECT 1"
+    )
+    job = InstalledJob(node, "maintenance/postgres-vacuum", **pg.values, schema="mixed")
+    job.succeeds()
+    assert pg.sql("SELECT reltuples FROM pg_class WHERE relname = 'totals'") == "1"
+    assert (job.metrics, job.warnings) == ({"tables": 2}, [])
+    job.change(username="guest").succeeds()
+    assert (job.metrics, len(job.warnings)) == ({"tables": 1}, 1)
+
+
+def test_cancelling_a_run_cancels_its_statement_in_postgres(node, pg):
+    function = "CREATE OR REPLACE FUNCTION slow.f(int) RETURNS int IMMUTABLE LANGUAGE sql AS"
+    pg.sql(
+        f"CREATE SCHEMA slow; {function} 'SELECT $1 FROM pg_sleep(0)';"
+        "CREATE TABLE slow.t AS SELECT 1 n; CREATE INDEX ON slow.t (slow.f(n));"
+        "CREATE MATERIALIZED VIEW slow.v AS SELECT slow.f(1);"
+        f"{function} 'SELECT $1 FROM pg_sleep(3600)'"
+    )
+    values = pg.values | {"schema": "slow"}
+    pg.assert_cancelled(InstalledJob(node, "maintenance/postgres-vacuum", **values))
+    pg.assert_cancelled(InstalledJob(node, "maintenance/postgres-refresh-view", **values, view="v"))
 
 
 @pytest.mark.parametrize("concurrently", [False, True])
@@ -213,7 +219,10 @@ def test_postgres_refresh_view(node, pg, concurrently):
     job = InstalledJob(node, "maintenance/postgres-refresh-view", **values)
     job.succeeds()
     assert pg.sql(f"TABLE {view}") != before
+    assert job.metrics["bytes"] > 0
+    job.check().succeeds()
     job.change(view="missing").fails("does not exist")
+    job.check().fails("Failed: the materialized view")
 
 
 def test_sql_check_on_postgres(node, pg):
@@ -239,144 +248,24 @@ def test_dbt_build_on_postgres(node, pg, folder):
     write(folder / "models" / "answer.sql", "select 42 as n")
     values = {"project": folder, "dbt": dbt, "target": "prod", "password": SECRET}
     job = InstalledJob(node, "data-pipeline/dbt-build", **values)
+    before = set(folder.rglob("*"))
+    job.check().succeeds()
+    assert set(folder.rglob("*")) == before
     job.succeeds()
     assert pg.sql("TABLE answer", "postgres") == "42"
     job.change(select="missing").fails("does not match any")
 
+    write(folder / "tests" / "mild.sql", "{{ config(severity='warn') }} select 1")
+    job.change(select="mild").succeeds()
+    assert (job.metrics["warned"], len(job.warnings)) == (1, 1)
+    project["flags"]["warn_error_options"] = {"error": "all"}
+    write(folder / "dbt_project.yml", json.dumps(project))
+    job.fails("ERROR=1")
 
-# ---- other backups ------------------------------------------------------------------------------
-
-
-def test_mysql_backup(node, authority, folder):
-    name = "-a b $HOME;"  # mariadb-dump fails on the events of a database with a quote in its name
-    setup = (
-        f"CREATE USER ann@'%' IDENTIFIED BY '{PASSWORD}';\nGRANT ALL ON *.* TO ann@'%';\n"
-        "DELETE FROM mysql.global_priv WHERE user = '';\nFLUSH PRIVILEGES;\n"
-    )
-    with mariadb(authority.issue("mariadb"), setup) as server:
-
-        def sql(statements, database=name):
-            login = ("-h127.0.0.1", f"-P{server.port}", "-uann", f"-p{PASSWORD}")
-            return shell_out("mariadb", *login, "-N", f"--database={database}", input=statements)
-
-        sql(f"CREATE DATABASE `{name}`; CREATE DATABASE restored", "mysql")
-        sql(
-            "CREATE TABLE items AS SELECT seq, unhex(md5(seq)) AS data FROM seq_1_to_500;"
-            "CREATE PROCEDURE tally() SELECT count(*) FROM items;"
-            "ALTER DATABASE CHARACTER SET ascii;"
-            "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL tally();"
-            "CREATE TABLE gone (n int); CREATE VIEW broken AS SELECT n FROM gone; DROP TABLE gone"
-        )
-        values = {"host": "127.0.0.1", "port": server.port, "username": "ann", "password": SECRET}
-        values |= {"database": name, "directory": folder, "keep": 2}
-        job = InstalledJob(node, "backup/mysql-backup", **values)
-        old = job.add_old_backups(folder, "sql.gz")
-        job.fails("references invalid table")
-        assert set(folder.iterdir()) == set(old)
-
-        sql("DROP VIEW broken")
-        assert "The restore check passed" in job.succeeds()
-        assert sql("SHOW DATABASES LIKE 'chronos%'") == ""
-        sql(gzip.decompress(new_backup(folder, old).read_bytes()).decode(), "restored")
-        everything = (
-            "SELECT seq, hex(data) FROM items ORDER BY seq; CALL tally();"
-            "SELECT event_name FROM information_schema.events WHERE event_schema = database()"
-        )
-        assert sql(everything, "restored") == sql(everything)
-
-
-def test_sqlite_backup(node, source, folder):
-    require_program("sqlite3")
-    database = source / "app.db"
-    job = InstalledJob(node, "backup/sqlite-backup", database=database, directory=folder, keep=2)
-    old = job.add_old_backups(folder, "sqlite")
-    job.fails("does not exist")
-    with closing(sqlite3.connect(database, isolation_level=None)) as live:
-        live.executescript(
-            "PRAGMA journal_mode = WAL; CREATE TABLE items (n CHECK (n > 0));"
-            "PRAGMA ignore_check_constraints = ON; INSERT INTO items VALUES (1), (-1)"
-        )
-        job.fails("The copy is damaged")
-        assert set(folder.iterdir()) == set(old)
-
-        live.execute("UPDATE items SET n = 2 WHERE n < 0")  # only in the write-ahead log so far
-        job.succeeds()
-        with closing(sqlite3.connect(new_backup(folder, old))) as restored:
-            assert list(restored.iterdump()) == list(live.iterdump())
-
-
-def test_tar_archive(node, source, folder, tmp_path):
-    job = InstalledJob(node, "backup/tar-archive", source=source, directory=folder, keep=2)
-    old = job.add_old_backups(folder, "tar.gz")
-    job.succeeds()
-    backup = new_backup(folder, old)
-    (tmp_path / "restored").mkdir()
-    shell_out("tar", "-xzf", backup, "-C", tmp_path / "restored")
-    assert contents(tmp_path / "restored") == contents(source)
-
-    before = contents(folder)
-    (tmp_path / "unmounted").mkdir()
-    job.change(source=tmp_path / "unmounted", keep=1).fails("is empty")
-    assert contents(folder) == before
-
-
-def test_restic_backup(node):
-    require_program("restic")
-    require_root()
-    with quick_folder() as root:
-        source, repository = root / AWKWARD, root / f"{AWKWARD} repository"
-        file = write(source / AWKWARD)
-
-        def restic(*arguments):
-            environment = {"RESTIC_PASSWORD": PASSWORD, "RESTIC_REPOSITORY": str(repository)}
-            return shell_out("restic", "--no-cache", *arguments, env=os.environ | environment)
-
-        restic("init")
-        shell_out("chown", "-R", "nobody", root)
-        (link := root / "link").symlink_to(source)
-        values = {"source": link, "repository": repository, "password": SECRET}
-        values |= {"run_as": "nobody", "keep_daily": 1, "keep_weekly": 0, "keep_monthly": 0}
-        job = InstalledJob(node, "backup/restic-backup", **values)
-        job.succeeds()
-
-        unreadable = write(source / "unreadable")
-        unreadable.chmod(0)
-        job.fails("backup")
-        unreadable.unlink()
-        file.write_text("changed")
-        job.succeeds()
-
-        tags = [snapshot["tags"] for snapshot in json.loads(restic("snapshots", "--json"))]
-        assert ("incomplete" in tags[0], tags[1:]) == (True, [[f"default/{job.name}"]])
-        restic("restore", "latest", "--target", root / "restored")
-        assert contents(root / "restored" / source.relative_to("/")) == contents(source)
-
-
-def check_mirror(job, source, destination, empty):
-    extra = write(destination / "extra")
-    job.succeeds()
-    assert extra.exists()
-    job.change(delete=True).succeeds()
-    assert contents(destination) == contents(source)
-    empty.mkdir()
-    job.change(source=empty).fails("is empty")
-    assert contents(destination) == contents(source)
-
-
-def test_rsync_mirror(node, source, folder, tmp_path):
-    require_program("rsync")
-    job = InstalledJob(node, "backup/rsync-mirror", source=source, destination=folder)
-    check_mirror(job, source, folder, tmp_path / "unmounted")
-    job.change(source=source, destination=write(tmp_path / "file")).fails("rsync error")
-
-
-def test_rclone_copy(node, source, folder, tmp_path):
-    require_program("rclone")
-    config = write(tmp_path / f"{AWKWARD}.conf", "[store]\ntype = local\n")
-    values = {"source": source, "destination": f"store:{folder}", "config_file": config}
-    job = InstalledJob(node, "backup/rclone-copy", **values)
-    check_mirror(job, source, folder, tmp_path / "unmounted")
-    job.change(source=source, destination="missing:a").fails("didn't find section")
+    slow = "{{ config(materialized='table') }} select 1 n from pg_sleep(3600)"
+    write(folder / "models" / "slow.sql", slow)
+    pg.assert_cancelled(job.change(select="slow"))
+    job.change(target="missing").check().fails("Failed: dbt can log in")
 
 
 # ---- files and disks ----------------------------------------------------------------------------
@@ -395,6 +284,37 @@ def test_rotate_logs(node, folder):
         "my app.log.1.gz": b"wednesday",
         "my app.log.2.gz": b"tuesday",
     }
+    assert job.metrics == {"files": 1, "bytes": len("wednesday")}
+
+
+def test_rotate_logs_warns_about_links_and_applies_a_lower_limit(node, folder):
+    require_program("logrotate")
+    for suffix in ("", ".1.gz", ".2.gz", ".5.gz", ".12.gz", ".2026.gz"):
+        write(folder / f"a.log{suffix}")
+    (folder / "soft.log").symlink_to(write(folder / "one"))
+    (folder / "hard.log").hardlink_to(write(folder / "two"))
+    job = InstalledJob(node, "maintenance/rotate-logs", directory=folder, keep=1)
+    job.succeeds()
+    assert [warning.split()[0] for warning in job.warnings] == ["hard.log", "soft.log"]
+    assert {file.name for file in folder.glob("*.gz")} == {"a.log.1.gz", "a.log.2026.gz"}
+
+
+@pytest.mark.parametrize(
+    "ref",
+    [
+        "maintenance/rotate-logs",
+        "maintenance/delete-old-files",
+        "monitoring/disk-space",
+        "monitoring/recent-file",
+    ],
+)
+def test_the_check_of_a_directory_changes_nothing(node, folder, ref):
+    require_program("logrotate")
+    write(folder / "a.log", days_old=99)
+    job = InstalledJob(node, ref, directory=folder)
+    job.check().succeeds()
+    assert contents(folder) == {"a.log": b"text"}
+    job.change(directory=folder / "missing").check().fails("Failed: ")
 
 
 def test_delete_old_files(node, folder, tmp_path):
@@ -411,6 +331,7 @@ def test_delete_old_files(node, folder, tmp_path):
     assert old.exists()
     job.change(dry_run=False).succeeds()
     assert not old.exists()
+    assert job.metrics == {"files": 1}
     assert all(file.exists() for file in others)
     job.change(directory=folder / "missing").fails("No such file")
 
@@ -425,6 +346,7 @@ def test_disk_space(node):
         directory = write(memory / AWKWARD / "file").parent
         job = InstalledJob(node, "monitoring/disk-space", directory=directory, limit=99)
         assert "% of its inodes" in job.succeeds()
+        assert set(job.metrics) == {"space_percent", "inodes_percent"}
         job.change(limit=0).fails("The limit is 0%")
         job.change(directory=directory / "missing", limit=99).fails("No such file")
     job.change(worker_labels="host=db1, region=eu")
@@ -440,6 +362,7 @@ def test_recent_file(node, folder):
     job.fails("No file named")
     write(folder / "-new.csv", days_old=1)
     assert "-new.csv" in job.succeeds()
+    assert job.metrics == {"bytes": 4}
 
 
 # ---- certificates -------------------------------------------------------------------------------
@@ -466,14 +389,52 @@ def test_certificate_expiry(node, authority, acme, folder):
     job = InstalledJob(node, "security/certificate-expiry", **values)
     job.fails("certificate verify failed")
     assert "notAfter" in job.change(ca_file=shutil.copy(authority.file, folder)).succeeds()
+    assert job.metrics == {"days_left": 9}
+    job.check().succeeds()
     job.change(days=11).fails("expires in less than 11 days")
     job.change(days=9, host="localhost").fails("hostname mismatch")
+    acme.stop()
+    job.check().fails("Failed: localhost")
+
+
+def test_certificate_expiry_checks_the_intermediate(node, authority, tmp_path):
+    intermediate = Authority(tmp_path, "middle", remaining=timedelta(days=3), parent=authority)
+    certificate, key = intermediate.issue("server", remaining=timedelta(days=20))
+    (port,) = free_ports(1)
+    command = [require_program("openssl"), "s_server", "-www", "-accept", f"127.0.0.1:{port}"]
+    command += map(str, ("-cert", certificate, "-key", key, "-cert_chain", intermediate.file))
+    server = Server(command, port, tmp_path, {}).start()
+    try:
+        values = {"host": "127.0.0.1", "port": port, "ca_file": authority.file}
+        job = InstalledJob(node, "security/certificate-expiry", **values)
+        job.fails("certificate has expired")
+        job.change(days=2).succeeds()
+    finally:
+        server.stop()
 
 
 def test_http_health_check(node):
     job = InstalledJob(node, "monitoring/http-health-check", endpoint_url=f"{node.url}/health")
     job.succeeds()
     job.change(endpoint_url=f"{node.url}/api/v1/jobs/missing", tries=1).fails("404")
+
+
+def test_a_secret_url_is_called_only_at_its_hosts_and_is_not_recorded(node):
+    ref = "notification/mattermost-message"
+    with peer() as service:
+        service.expect(SERVICES[ref])
+        url = f"{service.url}/hooks/{'z' * 26}"
+
+        def install(name, value, host):
+            body = {"name": name, "value": value, "hosts": [host]}
+            node.request("POST", "/api/v1/secrets", json=body)
+            return InstalledJob(node, ref, webhook_url=f"${{secret:{name}}}", message="a")
+
+        install("elsewhere", url, "localhost").fails("is not allowed for")
+        install("no-scheme", url.removeprefix("http://"), "127.0.0.1").fails("is not a URL")
+        assert service.calls == 0
+        install("hook", url, "127.0.0.1").change(message="b").succeeds()
+        assert "zzzz" not in repr(install("signed", f"{url}?token=zzzz1", "127.0.0.1").run())
 
 
 def test_certbot_renew(node, authority, acme, tmp_path):
@@ -484,6 +445,7 @@ def test_certbot_renew(node, authority, acme, tmp_path):
     trust = {"REQUESTS_CA_BUNDLE": str(authority.file)}
     node.request("PATCH", job.path, json={"dispatch": {"command": {"env": trust}}})
     job.fails("has no certificates")
+    job.check().fails("Failed: ")
 
     shell_out(
         *(certbot, "certonly", "-n", "--agree-tos", "--register-unsafely-without-email"),
@@ -496,7 +458,10 @@ def test_certbot_renew(node, authority, acme, tmp_path):
     renewal.write_text("renew_before_expiry = 10 years\n" + renewal.read_text())
     certificate = config / "live" / "shop.test" / "cert.pem"
     before = certificate.read_bytes()
+    job.check().succeeds()
+    assert certificate.read_bytes() == before
     job.succeeds()
+    assert job.metrics == {"certificates": 1}
     assert certificate.read_bytes() != before
 
     write(config / "renewal-hooks" / "post" / "reload", "#!/bin/sh\nexit 1\n").chmod(0o755)
@@ -515,13 +480,17 @@ def test_python_script(node, folder):
     assert json.loads(job.change(arguments=f"{AWKWARD}\n--b\n").succeeds()) == [AWKWARD, "--b"]
     write(script, "import os; raise ValueError(os.listdir())")
     job.fails("ValueError: ['run.py']")
+    job.check().succeeds()
+    job.change(python=folder / "missing").check().fails("Failed: the program")
 
 
 def test_jupyter_notebook(node, folder):
     cell = {"cell_type": "code", "id": "a", "metadata": {}, "outputs": [], "execution_count": None}
     kernel = {"name": "python3", "display_name": "Python", "language": "python"}
     document = {"nbformat": 4, "nbformat_minor": 5, "metadata": {"kernelspec": kernel}}
-    document["cells"] = [cell | {"source": "print(text, 84 // divisor)"}]
+    document["cells"] = [
+        cell | {"source": "import shutil; assert shutil.which('dbt'); print(text, 84 // divisor)"}
+    ]
     notebook, output = write(folder / "in.ipynb", json.dumps(document)), folder / "out.ipynb"
     values = {"notebook": notebook, "output": output}
     values["papermill"] = data_tools.programs() / "papermill"
@@ -531,7 +500,10 @@ def test_jupyter_notebook(node, folder):
     (result,) = json.loads(output.read_text())["cells"][-1]["outputs"]
     assert result["text"] == [f"{AWKWARD} 42\n"]
     job.change(parameters="text: a\ndivisor: 0").fails("ZeroDivisionError")
+    job.check().succeeds()
+    job.change(parameters="text: a\ndivsor: 1").fails("has no parameter divsor")
     job.change(output=notebook).fails("would overwrite")
+    job.check().fails("Failed: the copy")
 
 
 def test_ssh_program(node, folder, tmp_path):
@@ -546,6 +518,9 @@ def test_ssh_program(node, folder, tmp_path):
         job = InstalledJob(node, "maintenance/ssh-program", **values)
         assert job.succeeds().strip() == AWKWARD
         job.change(arguments="broken\n3").fails("broken")
+        job.check().succeeds()
+        program.chmod(0o644)
+        job.check().fails("Failed: the program")
     finally:
         server.stop()
 
