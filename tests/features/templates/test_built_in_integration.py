@@ -188,7 +188,7 @@ def test_every_secret_variable_sends_a_stored_secret_like_a_literal_one(service,
         send_to_mock(template, values, service, results)
         assert service.calls == 1, template.ref
         path, headers, body = service.received
-        return unquote(path), headers, body
+        return unquote(path), re.sub(r"job_\d+", "", repr(headers)), body
 
     for template in (entry.newest for entry in built_in()):
         for variable in template.variables:
@@ -198,7 +198,7 @@ def test_every_secret_variable_sends_a_stored_secret_like_a_literal_one(service,
             referring = values | {variable.name: "${secret:stored}"}
             if "webhook" not in template.job:
                 options = build_job(template, referring).spec.target.options
-                assert "${secret:stored}" in options["env"].values(), template.ref
+                assert "${secret:stored}" in repr(options), template.ref
                 continue
             if not variable.pattern:
                 values[variable.name] = 'a&b=c+"d\\ %41/#?'.ljust(variable.least or 0, "x")

@@ -420,7 +420,7 @@ def test_http_health_check(node):
 
 
 def test_a_secret_url_is_called_only_at_its_hosts_and_is_not_recorded(node):
-    ref = "notification/mattermost-message"
+    ref = next(name for name in SERVICES if "mattermost" in name)  # a mock, so still untested
     with peer() as service:
         service.expect(SERVICES[ref])
         url = f"{service.url}/hooks/{'z' * 26}"
