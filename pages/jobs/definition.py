@@ -144,3 +144,10 @@ def _without_defaults(document: Mapping[str, Any], defaults: Mapping[str, Any]) 
             is_nested = isinstance(value, dict) and isinstance(default, dict)
             short[name] = _without_defaults(value, defaults[name]) if is_nested else value
     return short
+
+
+def open_editor(console: Console, job: types.Job) -> None:
+    """Switch to the editor for a job's whole definition."""
+    if protocol_of(job) == "workflow":
+        console.go("workflow", id=job["id"], workflow_tab="Editor")
+    console.go("editor", id=job["id"])

@@ -17,9 +17,16 @@ from app.console.widgets.pauses import pause_banner, pause_button
 from app.console.widgets.run_inputs import changed_inputs
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
+from app.features.templates.marketplace import TAG, TAGS
 from app.formats.document import write_yaml
 from pages.jobs.canaries import canary_card, canary_form
-from pages.jobs.definition import definition_tab, editable_fields, find_job, protocol_of
+from pages.jobs.definition import (
+    definition_tab,
+    editable_fields,
+    find_job,
+    open_editor,
+    protocol_of,
+)
 from pages.jobs.deleted_job import deleted_job_page
 from pages.jobs.job_template import template_dialog
 from pages.jobs.overview_tab import overview_tab
@@ -96,7 +103,13 @@ def _badges(console: Console, job: types.Job) -> str:
     if job.get("health") == "healthy" and blocking_prerequisite(console, job):
         state = ":orange-badge[cannot run yet]"
     namespace = f":gray-badge[:material/folder: {plain(job['namespace'])}]"
-    tags = [f":gray-badge[{plain(f'{key}:{value}')}]" for key, value in job["tags"].items()]
+    tags = [
+        f":gray-badge[{plain(f'{key}:{value}')}]"
+        for key, value in job["tags"].items()
+        if key not in TAGS
+    ]
+    if template := job["tags"].get(TAG):
+        tags.append(f":violet-badge[:material/extension: {plain(template)}]")
     return " ".join([state, namespace, *tags, "&nbsp;", plain(job["description"])])
 
 
@@ -127,9 +140,9 @@ def _actions(console: Console, job: types.Job) -> None:
     if console.may("job:update", namespace) and st.button(
         "Edit", icon=":material/edit:", shortcut="E"
     ):
-        if protocol_of(job) == "workflow":
-            console.go("workflow", id=ref, workflow_tab="Editor")
-        console.go("editor", id=ref)
+        if TAG in job["tags"]:
+            console.go("template", job=ref)
+        open_editor(console, job)
     label, icon = ("Disable", "toggle_off") if job["enabled"] else ("Enable", "toggle_on")
     drawn = st.session_state.get("_job_drawn")
     st.session_state["_job_drawn"] = ref, job["version"]

@@ -8,11 +8,14 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.target import has_error, tags_of, tags_text, text_field
+from app.features.templates.marketplace import TAGS
 from pages.jobs.job_defaults import needs_attention
 
 
 def basic_fields(draft: Draft) -> dict[str, Any]:
     stored = draft.base
+    internal = {key: value for key, value in stored["tags"].items() if key in TAGS}
+    visible = {key: value for key, value in stored["tags"].items() if key not in TAGS}
     is_notable = needs_attention(draft, ("enabled", "description", "tags"))
     is_open = is_notable or bool(draft.version) or has_error(draft, "namespace")
     with st.expander("Description, tags, namespace and state", expanded=is_open):
@@ -23,12 +26,12 @@ def basic_fields(draft: Draft) -> dict[str, Any]:
             draft,
             "Tags",
             "tags",
-            tags_text(stored["tags"]),
+            tags_text(visible),
             placeholder="team:data, tier:1",
         )
         return {
             "namespace": text_field(row[1], draft, "Namespace", "namespace"),
             "enabled": row[2].toggle("Enabled", stored["enabled"], **draft.field("enabled")),
             "description": description,
-            "tags": tags_of(tags, stored["tags"]),
+            "tags": tags_of(tags, visible) | internal,
         }

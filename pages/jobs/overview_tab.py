@@ -29,6 +29,7 @@ from app.console.widgets.live import live
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.started_by import started_by
 from app.console.widgets.time_range import TimeRange
+from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
 from engine.core.english import counted
 from pages.executions.run_table import FAILED, failure_line
 from pages.jobs.definition import protocol_of, target_card
@@ -88,6 +89,7 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
     """Show the cards that change with each run. Those that query the history are drawn last."""
     left, right = st.columns([2, 1])
     with left:
+        backup = st.container()
         target_card(console, job)
     with right:
         _next_run(console, job, can_run=can_run)
@@ -98,6 +100,26 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
             _last_error(console, job, page)
             _recent_runs(console, job, page["executions"])
             _figures(console, job)
+            if page["executions"] and (copies := read_copies(console.client, job["id"])):
+                with backup:
+                    _last_copy(console, copies, console.zone_of(job))
+
+
+def _last_copy(console: Console, copies: types.BackupCopies, zone: str) -> None:
+    copy = copies["verified"]
+    with card(
+        "Last verified copy", ago(copy["reported_at"], _now()) if copy else "", key="job_copy"
+    ):
+        if newest := copies["unverified"]:
+            st.warning(plain(unverified_warning(copies)), icon=":material/warning:")
+            console.link(
+                "Open the run of the unverified copy", "execution", id=newest["execution_id"]
+            )
+        if copy:
+            st.text(f"{copy['location']}\n{describe_copy(copy, clock(copy['reported_at'], zone))}")
+            if copy["restore_command"]:
+                st.caption("To restore it, run this command on that machine:")
+                st.code(copy["restore_command"], language="bash", wrap_lines=True)
 
 
 def _now() -> datetime:

@@ -58,4 +58,4 @@ def render(console: Console) -> None:
                 and job["state"] == "upgradable"
                 and st.button("Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:")
             ):
-                console.go("upgrade", id=job["job_id"])
+                console.go("template", job=job["job_id"], version="newest")

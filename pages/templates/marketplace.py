@@ -13,7 +13,7 @@ from app.console.session import Console, show_error
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import uploaded_text
-from app.features.templates.calls import publish_yaml
+from app.features.templates.calls import UNCONFIRMED, publish_yaml
 from engine.model.templates.template import FEATURED
 
 if TYPE_CHECKING:
@@ -77,14 +77,19 @@ def _templates(console: Console) -> None:
             key="market",
         )
         return
+    confirmed = [match for match in matches if UNCONFIRMED not in match["tags"]]
     if search or tag:
-        _cards(console, matches, "found")
-        return
-    for name, templates in groupby(matches, _section):
-        in_section = list(templates)
-        title = CATEGORY_LABELS.get(name, "Common cron jobs")
-        st.markdown(f"#### {title} :gray[({len(in_section)})]")
-        _cards(console, in_section, name)
+        _cards(console, confirmed, "found")
+    else:
+        for name, templates in groupby(confirmed, _section):
+            in_section = list(templates)
+            title = CATEGORY_LABELS.get(name, "Common cron jobs")
+            st.markdown(f"#### {title} :gray[({len(in_section)})]")
+            _cards(console, in_section, name)
+    if unconfirmed := [match for match in matches if UNCONFIRMED in match["tags"]]:
+        st.markdown(f"#### Unconfirmed :gray[({len(unconfirmed)})]")
+        st.caption("These requests could not be confirmed against their vendors' documentation.")
+        _cards(console, unconfirmed, UNCONFIRMED)
 
 
 def _section(template: types.TemplateCard) -> str:

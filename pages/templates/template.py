@@ -1,4 +1,4 @@
-"""Console page for one template: a form for its variables and a preview of the job."""
+"""Console page with a template's form, which installs a job, edits it or upgrades it."""
 
 from __future__ import annotations
 
@@ -12,13 +12,22 @@ from app.client.errors import ApiError, Unreachable
 from app.console.drafts import Draft, draft_of
 from app.console.page import Page
 from app.console.saving import format_detail
-from app.console.session import Console
+from app.console.session import Console, viewer_zone
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, fire_times, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.features.templates.calls import export_yaml, split_ref
+from app.features.templates.calls import (
+    CHECK_TIMEOUT,
+    UNCONFIRMED,
+    check_verdict,
+    export_yaml,
+    split_ref,
+)
+from app.features.templates.marketplace import VERSION_TAG
 from app.formats.document import write_yaml
 from engine.core.english import counted
+from pages.jobs.definition import open_editor
+from pages.templates.changes import show_changes
 from pages.templates.variables import Form
 
 if TYPE_CHECKING:
@@ -27,12 +36,20 @@ if TYPE_CHECKING:
 
 PAGE = Page("Template", ":material/extension:", 10, "Marketplace", hidden=True)
 TAG_NOTICES = {
+    UNCONFIRMED: "The request could not be confirmed against the vendor's documentation.",
     "starts-only": "A successful run means only that the service accepted the request.",
     "untested": "Not tested against the real service. Check the result of the first run.",
 }
 
 
 def render(console: Console) -> None:
+    if identity := st.query_params.get("job"):
+        _edit_job(console, console.client.jobs.read(identity))
+    else:
+        _new_job(console)
+
+
+def _new_job(console: Console) -> None:
     ref = st.query_params.get("ref", "")
     namespace = st.query_params.get("namespace") or None
     try:
@@ -59,15 +76,10 @@ def render(console: Console) -> None:
             key=draft.button_key,
         )
     install = is_click_current(install, "install", ref, template["versions"])
-    st.caption(plain(template["description"]))
-    for tag, notice in TAG_NOTICES.items():
-        if tag in template["tags"]:
-            st.markdown(f":orange-badge[{tag}] {notice}")
-    if requirements := template.get("requirements"):
-        with card("Requirements", key="requirements"):
-            st.markdown("\n".join(f"- {plain(text)}" for text in requirements))
-    left, right = st.columns([1, 1])
-    form = Form(draft)
+    _introduction(template)
+    left, right = st.columns(2)
+    has_own_zone = template["variables"].get("timezone", {}).get("default") not in (None, "UTC")
+    form = Form(console, draft, {} if has_own_zone else {"timezone": viewer_zone()})
     with left:
         request = _job_identity(console, template, draft, form)
         with card("Values", "∗ required", key="values"):
@@ -76,10 +88,142 @@ def render(console: Console) -> None:
     request["values"] = form.values
     request["namespace"] = namespace or request["namespace"]
     with right:
+        _requirements(console, template, request)
         _preview(console, ref, request, form, pressed=install)
     draft.record_initial_values()
     if install:
         _install(console, ref, request, draft)
+
+
+def _edit_job(console: Console, job: types.Job) -> None:
+    """Show the form with a job's current values, for its template version or a chosen one."""
+    installed, jobs = job["tags"].get(VERSION_TAG, ""), console.client.jobs
+    request: types.UpgradeRequest = {"version": installed, "adopt_edits": True}
+    try:
+        current = jobs.upgrade(job["id"], {**request, "dry_run": True})
+    except ApiError as error:
+        console.flash(
+            plain(f"The template's form is not available: {error.message}"), ":material/warning:"
+        )
+        open_editor(console, job)
+        return
+    draft = draft_of(f"template_of_{job['id']}", {})
+    with header(f"Edit {job['name']}", f"{current['template']} · version {installed}"):
+        if st.button("Edit generated job", icon=":material/code:"):
+            open_editor(console, job)
+        button_slot = st.empty()
+    template = _chosen_version(console, current, job["namespace"])
+    _introduction(template)
+    left, right = st.columns(2)
+    form = Form(console, draft, current["values"])
+    with left, card("Values", "∗ required", key="values"):
+        # The merge also needs a lost value whose variable the chosen version has removed.
+        removed = {
+            need["name"]: need
+            for need in current["needs"]
+            if need["name"] not in template["variables"]
+        }
+        form.show_fields({**template["variables"], **removed})
+    request.update({"version": template["version"], "values": form.changed, "unset": form.cleared})
+    with right:
+        values = {name: value for name, value in form.values.items() if name not in removed}
+        _requirements(
+            console,
+            template,
+            {"name": job["name"], "namespace": job["namespace"], "values": values},
+        )
+        is_ready = _plan_changes(console, job, request, form)
+    draft.record_initial_values()
+    is_upgrade = template["version"] != installed
+    is_clicked = button_slot.button(
+        "Upgrade" if is_upgrade else "Save",
+        type="primary",
+        disabled=not is_ready,
+        key=draft.button_key,
+    )
+    console.link(f"Job {plain(job['name'])}", "job", id=job["id"])
+    if not is_click_current(is_clicked, "upgrade", job["id"], job["version"], template["version"]):
+        return
+    if console.carry_out(
+        f"upgrade_{job['id']}_{job['version']}_{hash(str(request))}",
+        lambda key: jobs.upgrade(job["id"], request, idempotency_key=key),
+        f"Upgraded to {template['version']}" if is_upgrade else "Job saved",
+    ):
+        draft.discard()
+        console.go("job", id=job["id"])
+
+
+def _chosen_version(
+    console: Console, current: types.TemplateUpgrade, namespace: str
+) -> types.TemplateDetail:
+    """Return the job's version of its template, or the newest if the user chooses to upgrade."""
+    ref, installed = split_ref(current["template"]), current["from_version"]
+    newest = console.client.templates.read(*ref, namespace=namespace)
+    if newest["version"] == installed or st.toggle(
+        f"Upgrade to version {newest['version']}", st.query_params.get("version") == "newest"
+    ):
+        return newest
+    return console.client.templates.read(*ref, namespace=namespace, version=installed)
+
+
+def _plan_changes(
+    console: Console, job: types.Job, request: types.UpgradeRequest, form: Form
+) -> bool:
+    """Show what would change, add the user's choices to `request`, and return if it is complete."""
+    with card("Changes", key="template_changes"):
+        try:
+            plan = console.client.jobs.upgrade(job["id"], {**request, "dry_run": True})
+        except ApiError as error:
+            _show_errors(error, form, pressed=True)
+            return False
+        request["resolve"] = show_changes(plan)
+    return not plan["needs"] and request["resolve"].keys() >= set(plan["conflicts"])
+
+
+def _introduction(template: types.TemplateDetail) -> None:
+    st.caption(plain(template["description"]))
+    for tag, notice in TAG_NOTICES.items():
+        if tag in template["tags"]:
+            st.markdown(f":orange-badge[{tag}] {notice}")
+
+
+def _requirements(
+    console: Console, template: types.TemplateDetail, request: types.TemplateRequest
+) -> None:
+    """List a template's requirements, and offer to test them with the form's values."""
+    with card("Requirements", key="requirements"):
+        if requirements := template.get("requirements"):
+            st.markdown("\n".join(f"- {plain(text)}" for text in requirements))
+        if not template.get("check"):
+            st.caption("This template has no check. To test it, run the job once.")
+        elif console.may("job:create", request["namespace"]) and st.button(
+            "Check",
+            icon=":material/rule:",
+            help="Test these values on the machine that runs the job.",
+        ):
+            request = {**request, "version": template["version"]}
+            with st.spinner("Running the check"):
+                result = console.attempt(
+                    lambda: console.client.templates.check(
+                        template["category"], template["name"], request, wait=CHECK_TIMEOUT
+                    )
+                )
+            if result:
+                (st.success if result["passed"] else st.error)(plain(check_verdict(result)))
+                st.code(result["output"] or "(no output)", language=None, wrap_lines=True)
+
+
+def _show_errors(error: ApiError, form: Form, *, pressed: bool) -> None:
+    """Show each error below its field, and here those that have no field."""
+    errors = {detail["field"]: format_detail(detail) for detail in error.details}
+    other_errors = form.show_errors(errors, missing=pressed)
+    if missing := len(errors) - len(other_errors):
+        st.markdown(f":material/edit: **{counted(missing, 'value')} to fill in**")
+        st.caption("A preview appears here once all values are valid.")
+    for field, text in other_errors.items():
+        st.error(plain(f"{field} {text}"), icon=":material/error:")
+    if not error.details:
+        st.error(plain(error.message), icon=":material/error:")
 
 
 def _job_identity(
@@ -122,19 +266,7 @@ def _preview(
         try:
             preview = console.client.templates.preview(*split_ref(ref), request)
         except ApiError as error:
-            errors = {detail["field"]: format_detail(detail) for detail in error.details}
-            other_errors = form.show_errors(errors, missing=pressed)
-            missing = len(errors) - len(other_errors)
-            if missing:
-                noun = "value" if missing == 1 else "values"
-                st.markdown(f":material/edit: **{missing} {noun} to fill in**")
-                st.caption(
-                    "The job and its next runs appear here once all required values are filled in."
-                )
-            for field, text in other_errors.items():
-                st.error(plain(f"{field} {text}"), icon=":material/error:")
-            if not error.details:
-                st.error(plain(error.message), icon=":material/error:")
+            _show_errors(error, form, pressed=pressed)
             return
         except Unreachable:
             st.caption("The node is not responding.")
@@ -157,7 +289,7 @@ def _request(job: dict[str, Any]) -> None:
     """Show the request that the job would send, formatted as HTTP."""
     webhook = job.get("webhook")
     if not webhook:
-        st.code(write_yaml(job["dispatch"]), language="yaml", wrap_lines=True)
+        st.code(write_yaml(job["dispatch"]), language="yaml", wrap_lines=True, height=400)
         return
     lines = [f"{webhook['method']} {webhook['url']}"]
     lines += [f"{name}: {value}" for name, value in webhook["headers"].items()]

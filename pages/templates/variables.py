@@ -9,9 +9,11 @@ from typing import Any, Final
 import streamlit as st
 
 from app.console.drafts import Draft
+from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.schema_form import REQUIRED_MARK
 from engine.model.credentials.redaction import is_secret_reference
+from engine.model.templates.template_rendering import as_text
 
 TEXT_AREA_LENGTH_MIN: Final = 300
 """A text variable whose maximum length is at least this gets a multi-line field."""
@@ -29,20 +31,35 @@ _HELP: Final = {
 
 
 class Form:
-    """Fields for a template's variables, each with space below it for a validation error."""
+    """Fields for a template's variables, each with space below it for a validation error.
 
-    def __init__(self, draft: Draft):
-        self._draft = draft
+    Attributes:
+        values: the values that are not empty.
+        changed: those of `values` that the user changed.
+        cleared: the variables that the user emptied.
+    """
+
+    def __init__(self, console: Console, draft: Draft, initial: Mapping[str, str]):
+        self._console, self._draft, self._initial = console, draft, initial
         self._error_slots: dict[str, Any] = {}
         self.values: dict[str, Any] = {}
+        self.changed: dict[str, Any] = {}
+        self.cleared: list[str] = []
 
     def show_fields(self, variables: Mapping[str, Mapping[str, Any]]) -> None:
-        """Show a field for each template variable, and collect the non-empty values."""
+        """Show a field for each template variable, and collect the values."""
         for name, variable in variables.items():
-            value = _field(name, variable, self._draft)
+            initial = self._initial.get(name) or as_text(variable.get("default")) or ""
+            value = _field(self._console, name, variable, initial, self._draft)
             self._error_slots[f"values.{name}"] = st.empty()
             if value not in (None, ""):
                 self.values[name] = value
+                if as_text(value) != initial and (
+                    initial or value is not False or variable.get("required")
+                ):
+                    self.changed[name] = value
+            elif initial:
+                self.cleared.append(name)
 
     def reserve_error_slot(self, field: str) -> None:
         """Reserve space for the validation error of a field that is not a template variable."""
@@ -64,29 +81,46 @@ class Form:
         return unmatched
 
 
-def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
-    kind, default = variable["type"], variable.get("default")
+def _field(
+    console: Console, name: str, variable: Mapping[str, Any], text: str, draft: Draft
+) -> Any:
+    """Show a variable's field, which starts from `text`, and return its value."""
+    kind = variable["type"]
     label = _MARKUP.sub("", variable["title"]) + (REQUIRED_MARK if variable.get("required") else "")
     about = plain(variable.get("description") or "") or _HELP.get(kind)
-    binding = draft.field(f"value_{name}")
+    # The field starts again if another user or template version changes its initial value.
+    binding = draft.field(f"value_{name}_{kind}_{text}")
     if kind == "boolean":
-        return st.toggle(label, bool(default), help=about, **binding)
+        return st.toggle(label, text == "true", help=about, **binding)
+    # Lists and numbers can be cleared only if their initial value comes from the session.
     if variable.get("choices"):
         choices = variable["choices"]
-        index = choices.index(default) if default in choices else None
-        return st.selectbox(label, choices, index, help=about, **binding)
-    if kind == "integer":
-        return st.number_input(
+        st.session_state.setdefault(
+            binding["key"], {str(choice): choice for choice in choices}.get(text)
+        )
+        return st.selectbox(
+            label, choices, None, placeholder=_example(variable) or None, help=about, **binding
+        )
+    if name == "worker_labels":
+        options = [*dict.fromkeys(filter(None, (text, *_known_labels(console))))]
+        st.session_state.setdefault(binding["key"], text or None)
+        return st.selectbox(
             label,
-            variable.get("min"),
-            variable.get("max"),
-            default,
-            1,
-            placeholder=_example(variable),
+            options,
+            None,
+            accept_new_options=True,
+            placeholder="Choose a machine, or type its labels",
             help=about,
             **binding,
         )
-    text = "" if default is None else str(default)
+    if kind == "integer":
+        # The node checks the range, because a job's value may be outside that of a new version.
+        st.session_state.setdefault(
+            binding["key"], int(text) if text.removeprefix("-").isdecimal() else None
+        )
+        return st.number_input(
+            label, value=None, step=1, placeholder=_example(variable), help=about, **binding
+        )
     most = variable.get("max")
     if kind == "string" and (
         "\n" in text or (isinstance(most, int) and most >= TEXT_AREA_LENGTH_MIN)
@@ -94,7 +128,7 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
         return st.text_area(
             label, text, height=100, placeholder=_example(variable), help=about, **binding
         )
-    is_masked = kind == "secret" and not is_secret_reference(variable.get("example"))
+    is_masked = kind == "secret" and not is_secret_reference(text or variable.get("example"))
     return st.text_input(
         label,
         text,
@@ -106,6 +140,15 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
     )
 
 
+def _known_labels(console: Console) -> list[str]:
+    """Return the labels of all workers, with the hosts first."""
+    workers = console.client.list_workers()["workers"]
+    labels = {f"{name}={value}" for worker in workers for name, value in worker["labels"].items()}
+    return sorted(labels, key=lambda label: (not label.startswith("host="), label))
+
+
 def _example(variable: Mapping[str, Any]) -> str:
+    if variable.get("default") not in (None, ""):
+        return f"default: {variable['default']}"
     example = variable.get("example")
     return f"e.g. {example}" if example not in (None, "") else ""

@@ -11,6 +11,7 @@ FEATURE = Feature(
         Routes(
             "statistics_api:router", under=("/api/v1/jobs/*/statistics", "/api/v1/jobs/*/metrics")
         ),
+        Routes("copies_api:router", under=("/api/v1/jobs/*/copies",)),
         Routes("api:router"),
         Routes("edit_api:router"),
         Routes("schedules_api:router", under=("/api/v1/schedules",)),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -13,7 +13,11 @@ from app.cli.options import JobsInNamespace, JobsOnHost
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show
 from app.cli.session import connected
 from app.client.job_targets import host_of, target_options
+from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
 from engine.core.english import counted
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 SHOWN_MAX: Final = 100
 RUNS_SHOWN: Final = 5
@@ -35,7 +39,11 @@ def status(
         if ref:
             job = client.jobs.read(qualified(ref, namespace))
             runs = client.executions.list(job_id=job["id"], limit=RUNS_SHOWN).first()["executions"]
-            show({"job": job, "runs": runs}, output, _job_lines(job, runs))
+            copies = read_copies(client, job["id"])
+            lines = [*_job_lines(job, runs), *(_copy_lines(copies) if copies else ())]
+            show(
+                {"job": job, "runs": runs, **({"copies": copies} if copies else {})}, output, lines
+            )
             return
         failing, others = (
             client.jobs.list(
@@ -105,3 +113,14 @@ def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Ite
         if runs
         else ["It has not run yet."]
     )
+
+
+def _copy_lines(copies: types.BackupCopies) -> Iterator[str]:
+    yield ""
+    if copy := copies["verified"]:
+        yield f"Last verified copy: {copy['location']}"
+        yield f"  {describe_copy(copy, _local(copy['reported_at']))}"
+        if copy["restore_command"]:
+            yield from ("To restore it, run on that machine:", f"  {copy['restore_command']}")
+    if warning := unverified_warning(copies):
+        yield f"Warning: {warning}"

@@ -17,6 +17,7 @@ from app.api.deps import (
     confirm_read,
     job_response,
     services_of,
+    timeout_us,
 )
 from app.api.envelope import documents, errors, json_body
 from app.api.fire_times import timing_document
@@ -30,6 +31,7 @@ from app.features.templates.api_common import (
     find_template,
     reject_unknown_fields,
 )
+from app.features.templates.check import check_job, run_check
 from app.features.templates.documents import instance_document, template_card, template_detail
 from app.features.templates.marketplace import (
     BUILT_IN,
@@ -43,6 +45,7 @@ from app.features.templates.marketplace import (
     template_secrets,
 )
 from app.features.templates.schemas import (
+    TemplateCheck,
     TemplateDetail,
     TemplateInstances,
     TemplatePreview,
@@ -212,6 +215,35 @@ async def install_template(
     jobs = await services.gate.jobs.create([document], actor=actor_of(request), request_id=key)
     headers = {"Location": f"/api/v1/jobs/{jobs[0].id}"}
     return answer(job_model(services, jobs[0]), 201, headers)
+
+
+@router.post(
+    "/{category}/{name}/check",
+    responses=errors(400, 404, 409, 503),
+    openapi_extra=json_body(TemplateRequest),
+)
+@needs("job:create")
+async def check_template(
+    request: Request,
+    category: str,
+    name: str,
+    key: Key,
+    namespace: Namespace = None,
+    wait: Annotated[str, Query(description="The check's timeout, at most 10m.")] = "30s",
+) -> Reply[TemplateCheck]:
+    """Test a template's requirements on the machine that would run its job.
+
+    The check runs as a temporary job, and needs the permissions to create and run that job. The
+    status is 409 if the template has no check, or if no machine can run it.
+    """
+    services = services_of(request)
+    body = await read_object(request)
+    shelf, template = _requested_template(services, category, name, namespace, body)
+    document, secrets = _fill_template(services, shelf, template, body)
+    spec, _ = parse_template_job(document, secrets, services.gate.jobs.defaults)
+    job = check_job(services, template, document, spec)
+    result = await run_check(services, job, timeout_us(wait), actor=actor_of(request), key=key)
+    return answer(redact_template_secrets(result, secrets))
 
 
 def _requested_template(

@@ -2,13 +2,27 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from app.client.api import ApiClient
 from app.sdk.chronos_client.course import data_of
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
+
+CHECK_TIMEOUT: Final = "30s"
+UNCONFIRMED: Final = "unconfirmed"
+"""The tag of the templates that could not be confirmed against their vendor's documentation."""
+
+
+def check_verdict(result: types.TemplateCheck) -> str:
+    """Describe the result of a template's check in one line."""
+    where = f" on {result['machine']}" if result["machine"] else ""
+    return (
+        f"The check passed{where}."
+        if result["passed"]
+        else f"The check failed{where}: {result['error']}"
+    )
 
 
 def split_ref(ref: str) -> tuple[str, str]:

@@ -14,8 +14,15 @@ from app.cli.files import read_objects, read_text
 from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun, JobArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
-from app.cli.session import REFUSED, connected, refuse
-from app.features.templates.calls import export_yaml, publish_yaml, split_ref
+from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.features.templates.calls import (
+    CHECK_TIMEOUT,
+    UNCONFIRMED,
+    check_verdict,
+    export_yaml,
+    publish_yaml,
+    split_ref,
+)
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
 
@@ -77,7 +84,14 @@ def list_templates(
 ) -> None:
     """List job templates, best match first."""
     page = listing.client.templates.list(q=q, category=category, tag=tag, namespace=namespace)
-    listing.show(page, "templates", COLUMNS)
+    listing.show(page, "templates", _template_rows)
+
+
+def _template_rows(templates: list[types.TemplateCard]) -> Iterable[str]:
+    """Yield one table with the unconfirmed templates last, and note them on standard error."""
+    yield from rows(sorted(templates, key=lambda card: UNCONFIRMED in card["tags"]), COLUMNS)
+    if count := sum(UNCONFIRMED in card["tags"] for card in templates):
+        print_notice(f"the last {count} could not be confirmed against the vendor's documentation")
 
 
 @app.command()
@@ -145,6 +159,31 @@ def preview(
 
 
 @app.command()
+def check(
+    context: typer.Context,
+    template: Template,
+    set_values: Set = None,
+    set_files: SetFile = None,
+    values: Values = None,
+    name: Name = None,
+    namespace: Namespace = None,
+    version: Version = None,
+    timeout: Annotated[str, typer.Option(help="How long the check may take.")] = CHECK_TIMEOUT,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Test a template's requirements on the machine that would run its job.
+
+    Exits with code 1 if the check fails or cannot run.
+    """
+    with connected(context) as client:
+        request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        result = client.templates.check(*split_ref(template), request, wait=timeout)
+    show(result, output, [*result["output"].splitlines(), check_verdict(result)])
+    if not result["passed"]:
+        raise typer.Exit(REFUSED)
+
+
+@app.command()
 def install(
     context: typer.Context,
     template: Template,
@@ -199,6 +238,10 @@ def upgrade(
         list[str] | None,
         typer.Option(help="Resolve one conflict, as field=mine or field=theirs."),
     ] = None,
+    unset: Annotated[
+        list[str] | None,
+        typer.Option(help="Clear a variable, or return it to its default. Can be repeated."),
+    ] = None,
     dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -214,6 +257,7 @@ def upgrade(
             "version": version or "",
             "resolve": decided,
             "dry_run": dry_run,
+            **({"unset": unset} if unset else {}),  # earlier releases reject the field
         }
         # The node validates the sides in `resolve`.
         data = client.jobs.upgrade(ref, cast("types.UpgradeRequest", request))

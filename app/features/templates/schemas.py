@@ -81,6 +81,10 @@ class TemplateDocument(ResponseModel):
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[Annotated[list[str], Field(default=[])]]
     """The prerequisites of a job from this template, such as programs and permissions."""
+    check: NotRequired[Annotated[str, Field(default="")]]
+    """A script that tests the requirements without changing anything. It runs in place of the
+    script of the job's first command, with the same environment, and passes with exit status 0.
+    """
     changes: NotRequired[Annotated[str, Field(default="")]]
     """Release notes for this version of the template."""
     documentation: NotRequired[Annotated[str, Field(default="")]]
@@ -128,6 +132,17 @@ class TemplatePreview(ResponseModel):
     name_taken: bool
 
 
+class TemplateCheck(ResponseModel):
+    """The result of testing a template's requirements."""
+
+    passed: bool
+    execution_id: str
+    machine: str
+    """The node or worker that ran the check."""
+    output: str
+    error: str
+
+
 class TemplateInstance(ResponseModel):
     """A job that was created from a template."""
 
@@ -159,6 +174,10 @@ class UpgradeRequest(ApiModel):
 
     version: str = ""
     values: dict[str, Any] = Field({})
+    unset: list[str] = Field([], description="Variables to clear, or to return to their defaults.")
+    adopt_edits: bool = Field(
+        False, description="Treat a manual edit of a variable's field as that variable's value."
+    )
     dry_run: bool = False
     resolve: dict[str, Literal["mine", "theirs"]] = Field({})
 
@@ -191,6 +210,8 @@ class TemplateUpgrade(ResponseModel):
     changes: list[TemplateChange]
     conflicts: list[str]
     needs: list[dict[str, Any]]
+    values: NotRequired[dict[str, str]]
+    """The values that were set before the upgrade. A secret is `***`, unless it is a reference."""
 
 
 class TemplateWithdrawn(ResponseModel):

@@ -7,7 +7,8 @@ changed takes that side's value. A field that both changed differently is a conf
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -23,12 +24,17 @@ from app.features.templates.marketplace import (
     unredacted_webhook,
 )
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.redaction import HIDDEN, redacted_headers, redacted_url
+from engine.model.credentials.redaction import (
+    HIDDEN,
+    is_secret_reference,
+    redacted_headers,
+    redacted_url,
+)
 from engine.model.jobs.document import Defaults, job_document
 from engine.model.jobs.job import Document, Job, WebhookAuth
 from engine.model.jobs.target_document import auth_document
 from engine.model.templates.template import Template, Variable, VariableType
-from engine.model.templates.template_document import validate_template_values
+from engine.model.templates.template_document import sample_values, validate_template_values
 from engine.model.templates.template_rendering import recover_values
 
 if TYPE_CHECKING:
@@ -39,6 +45,7 @@ Side = Literal["mine", "theirs"]
 SIDES: Final = ("mine", "theirs")
 ATOMIC_FIELDS: Final = frozenset({"webhook.auth"})
 """Fields that are merged as a unit, because mixing two credentials would break both."""
+_TARGET_FIELDS: Final = ("webhook", "dispatch")
 _NOT_COMPARED: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by", "generation"),
@@ -112,6 +119,8 @@ class UpgradePlan:
     changes: list[Change] = field(default_factory=list)
     needs: list[tuple[Variable, str]] = field(default_factory=list)
     values: Mapping[str, Any] = field(default_factory=dict)
+    """The values that were set before the upgrade."""
+    secrets: tuple[str, ...] = ()
     document: Document = field(default_factory=dict)
 
     @property
@@ -126,6 +135,9 @@ def plan_upgrade(
     supplied: Mapping[str, Any],
     decided: Mapping[str, Side],
     defaults: Defaults,
+    *,
+    unset: Sequence[str] = (),
+    adopt_edits: bool = False,
 ) -> UpgradePlan:
     """Plan the upgrade of a job to the version `new` of its template.
 
@@ -136,6 +148,8 @@ def plan_upgrade(
             current value.
         decided: the winning side for each conflicting field. `*` covers all other conflicts.
         defaults: the defaults that the write service applies to omitted job fields.
+        unset: the variables that return to their defaults.
+        adopt_edits: whether a manual edit of a variable's field counts as the variable's value.
 
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
@@ -146,9 +160,14 @@ def plan_upgrade(
     job = instance.job
     explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
     original = _original_values(old, job)
+    if adopt_edits:
+        with suppress(InvalidDocument):  # an invalid value is reported below
+            original |= _edited_values(old, _stand_ins(old) | original, job, defaults)
     needs = list(_missing_variables(old, new, original, explicit))
     if needs:
-        return UpgradePlan(old=old, new=new, needs=needs)
+        return UpgradePlan(
+            old=old, new=new, needs=needs, values=original, secrets=template_secrets(old, original)
+        )
     # An optional variable without an original value had its default, whatever is supplied now.
     required = {variable.name for variable in old.variables if _must_be_given(variable)}
     given_again = {name: value for name, value in explicit.items() if name in required}
@@ -156,17 +175,88 @@ def plan_upgrade(
     new_values = {
         name: value for name, value in explicit.items() if name not in _removed_variables(old, new)
     }
-    after = validate_template_values(new, {**_values_for(new, original), **new_values})
+    after = validate_template_values(
+        new, _values_for(new, original) | new_values | dict.fromkeys(unset)
+    )
     base = _normalized_document(old, before, job, defaults)
     theirs = _normalized_document(new, after, job, defaults)
     mine = _without_origin(_unredacted_document(job, job_document(job)))
     merged, changes = merge(base, mine, theirs)
+    disputed = {
+        change.field for change in changes if change.kind == "conflict" and _is_target(change)
+    }
     changes = _resolve_conflicts(merged, changes, decided)
+    if disputed and mine.get("dispatch", {}).get("type") != theirs.get("dispatch", {}).get("type"):
+        # Targets of different types cannot be mixed, so one side's target is taken as a whole.
+        keeps_mine = any(
+            change.field in disputed and change.kind != "updated" for change in changes
+        )
+        for name in _TARGET_FIELDS:
+            _put(merged, name, (mine if keeps_mine else theirs).get(name, ABSENT))
+        changes = [
+            change
+            for change in changes
+            if change.field in disputed
+            or not _is_target(change)
+            or change.kind == ("kept" if keeps_mine else "updated")
+        ]
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
+    secrets = (*template_secrets(new, after), *template_secrets(old, before))
     return UpgradePlan(
-        old=old, new=new, changes=changes, values={**before, **after}, document=merged
+        old=old, new=new, changes=changes, values=original, secrets=secrets, document=merged
     )
+
+
+def _is_target(change: Change) -> bool:
+    return change.field.partition(".")[0] in _TARGET_FIELDS
+
+
+def _stand_ins(template: Template) -> dict[str, Any]:
+    """Return samples for the required variables, for a job from which some cannot be recovered."""
+    samples = sample_values(template)
+    return {each.name: samples[each.name] for each in template.variables if _must_be_given(each)}
+
+
+def _edited_values(
+    template: Template, values: dict[str, Any], job: Job, defaults: Defaults
+) -> dict[str, str]:
+    """Return the values with which a template reproduces manual edits of its job."""
+    mine = _without_origin(_unredacted_document(job, job_document(job)))
+
+    def render(edits: dict[str, str]) -> Document:
+        filled = validate_template_values(template, values | edits)
+        return _normalized_document(template, filled, job, defaults)
+
+    def differences(edits: dict[str, str]) -> set[str]:
+        return {change.field for change in merge(mine, mine, render(edits))[1]}
+
+    # Values are stored in tags, so they are taken only from what everyone may see.
+    visible = redact_template_secrets(job_document(job), template_secrets(template, values))
+    before, now = (
+        recover_values(template, _labels_as_text(tree)) for tree in (render({}), visible)
+    )
+    found = {
+        name: text
+        for name, text in now.items()
+        if text != before.get(name) and HIDDEN not in text and template.variable(name)
+    }
+    adopted: dict[str, str] = {}
+    # Variables that share a field reproduce it only together.
+    for edits in (*({name: text} for name, text in found.items()), found):
+        with suppress(InvalidDocument):  # the edit is then preserved like any other
+            if edits and differences(adopted | edits) < differences(adopted):
+                adopted |= edits
+    return adopted
+
+
+def _labels_as_text(tree: Any, key: str = "") -> Any:
+    """Return a job document with its worker labels in the form of a variable: `host=db1`."""
+    if not isinstance(tree, Mapping):
+        return tree
+    if key == "labels":
+        return ",".join(f"{name}={value}" for name, value in tree.items())
+    return {name: _labels_as_text(value, name) for name, value in tree.items()}
 
 
 def _original_values(old: Template, job: Job) -> dict[str, Any]:
@@ -245,7 +335,7 @@ def _unredacted_document(job: Job, document: Document) -> Document:
     """Return a job's comparable fields, with its secrets unredacted."""
     fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
     if isinstance(fields.get("webhook"), Mapping):
-        fields["webhook"] = unredacted_webhook(job.spec.webhook)
+        fields["webhook"] = fields["webhook"] | unredacted_webhook(job.spec.webhook)
     return fields
 
 
@@ -312,14 +402,25 @@ def _path_keys(document: Any, path: str) -> list[str]:
 # ---- redaction ----------------------------------------------------------------------------------
 
 
-def secrets_of_plan(plan: UpgradePlan) -> tuple[str, ...]:
-    """Return the secret values of both template versions, for redaction."""
-    return (*template_secrets(plan.new, plan.values), *template_secrets(plan.old, plan.values))
+def redacted_values(plan: UpgradePlan, job: Job) -> dict[str, str]:
+    """Return the values before an upgrade. One that contains a secret is hidden as a whole."""
+    # A value that is not in the tags may have been recovered from a credential.
+    visible = recover_values(
+        plan.old, _labels_as_text(redact_template_secrets(job_document(job), plan.secrets))
+    )
+    stored = stored_template_values(job)
+    return {
+        name: text
+        if is_secret_reference(text)
+        or (text in (stored.get(name), visible.get(name)) and text not in plan.secrets)
+        else HIDDEN
+        for name, text in plan.values.items()
+    }
 
 
 def redacted_changes(plan: UpgradePlan) -> list[TemplateChange]:
     """Return an upgrade plan's changes with secrets redacted."""
-    secrets = secrets_of_plan(plan)
+    secrets = plan.secrets
     return [
         {
             "field": change.field,
@@ -336,6 +437,8 @@ def redacted_changes(plan: UpgradePlan) -> list[TemplateChange]:
 def _redacted_value(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
     if value is ABSENT:
         return None
+    if path in ("webhook", "webhook.headers") and isinstance(value, Mapping):
+        return {key: _redacted_value(f"{path}.{key}", item, secrets) for key, item in value.items()}
     if path == "webhook.url" and isinstance(value, str):
         value = redacted_url(value)
     elif path.startswith("webhook.headers.") and value:

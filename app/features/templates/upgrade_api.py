@@ -30,7 +30,7 @@ from app.features.templates.upgrade import (
     UpgradePlan,
     plan_upgrade,
     redacted_changes,
-    secrets_of_plan,
+    redacted_values,
 )
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
@@ -46,7 +46,7 @@ router = ApiRouter(
     tags=["templates"],
     dependencies=[Depends(confirm_read)],
 )
-_UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve")
+_UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve", "unset", "adopt_edits")
 
 
 @router.post(
@@ -75,19 +75,33 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         body.get("values") or {},
         body.get("resolve") or {},
     )
-    if not isinstance(dry_run, bool):
-        raise invalid("dry_run", f"{dry_run!r:.60} is not a boolean", "true or false")
+    unset, adopt_edits = body.get("unset", []), body.get("adopt_edits", False)
+    for field, value in (("dry_run", dry_run), ("adopt_edits", adopt_edits)):
+        if not isinstance(value, bool):
+            raise invalid(field, f"{value!r:.60} is not a boolean", "true or false")
     for field, value in (("values", values), ("resolve", resolve)):
         if not isinstance(value, dict):
             raise invalid(field, f"{value!r:.60} is not an object", 'send {"key": ...}')
+    if not isinstance(unset, list) or any(
+        type(name) is not str or name in values for name in unset
+    ):
+        raise invalid("unset", "is not a list of variables", "name only those without a new value")
     instance = _instance(services, job)
     new = _target_version(instance, body.get("version") or "")
-    plan = plan_upgrade(instance, new, values, resolve, services.gate.jobs.defaults)
+    plan = plan_upgrade(
+        instance,
+        new,
+        values,
+        resolve,
+        services.gate.jobs.defaults,
+        unset=unset,
+        adopt_edits=adopt_edits,
+    )
     if dry_run:
         would = await _preview_upgrade(services, plan, job, actor_of(request))
         return answer(_plan_document(services, instance, plan, would))
     _refuse_unfinished(plan)
-    if plan.new.version == plan.old.version and not values:
+    if plan.new.version == plan.old.version and not (values or unset):
         # The job is already at this version, so a repeated request does not create an empty job
         # version.
         return answer(_plan_document(services, instance, plan, job))
@@ -181,11 +195,12 @@ def _plan_document(
         <= (version_order(plan.new.version) or ())
     ]
     return {
-        "job": redact_template_secrets(job_response(services, job), secrets_of_plan(plan)),
+        "job": redact_template_secrets(job_response(services, job), plan.secrets),
         "template": instance.ref,
         "from_version": plan.old.version,
         "to_version": plan.new.version,
         "news": news,
+        "values": redacted_values(plan, instance.job),
         "changes": redacted_changes(plan),
         "conflicts": plan.conflicts,
         "needs": [

@@ -2232,6 +2232,15 @@ class AsyncJobs(AsyncAsking):
         result: types.Canary = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/canary")
         return result
 
+    async def read_copies(self, ref: str) -> types.BackupCopies:
+        """Show a backup job's last verified copy, and the command that restores it.
+
+        Both fields are null unless the job or one of its steps reports the output
+        `backup_verified`.
+        """
+        result: types.BackupCopies = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/copies")
+        return result
+
     async def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
         result: types.Job = await self._asks(
@@ -3512,6 +3521,35 @@ class AsyncTemplates(AsyncAsking):
         """
         result: types.TemplateInstances = await self._asks(
             "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
+        )
+        return result
+
+    async def check(
+        self,
+        category: str,
+        name: str,
+        document: types.TemplateRequest,
+        *,
+        namespace: str | None = None,
+        wait: str | timedelta | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.TemplateCheck:
+        """Test a template's requirements on the machine that would run its job.
+
+        The check runs as a temporary job, and needs the permissions to create and run that job.
+        The status is 409 if the template has no check, or if no machine can run it.
+
+        Args:
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
+            wait: The check's timeout, at most 10m.
+        """
+        result: types.TemplateCheck = await self._asks(
+            "POST",
+            f"/api/v1/templates/{category}/{name}/check",
+            {"namespace": namespace, "wait": wait},
+            document=document,
+            key=idempotency_key,
         )
         return result
 

@@ -2202,6 +2202,15 @@ class Jobs(Asking):
         result: types.Canary = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/canary")
         return result
 
+    def read_copies(self, ref: str) -> types.BackupCopies:
+        """Show a backup job's last verified copy, and the command that restores it.
+
+        Both fields are null unless the job or one of its steps reports the output
+        `backup_verified`.
+        """
+        result: types.BackupCopies = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/copies")
+        return result
+
     def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
         result: types.Job = self._asks(
@@ -3464,6 +3473,35 @@ class Templates(Asking):
         """
         result: types.TemplateInstances = self._asks(
             "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
+        )
+        return result
+
+    def check(
+        self,
+        category: str,
+        name: str,
+        document: types.TemplateRequest,
+        *,
+        namespace: str | None = None,
+        wait: str | timedelta | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.TemplateCheck:
+        """Test a template's requirements on the machine that would run its job.
+
+        The check runs as a temporary job, and needs the permissions to create and run that job.
+        The status is 409 if the template has no check, or if no machine can run it.
+
+        Args:
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
+            wait: The check's timeout, at most 10m.
+        """
+        result: types.TemplateCheck = self._asks(
+            "POST",
+            f"/api/v1/templates/{category}/{name}/check",
+            {"namespace": namespace, "wait": wait},
+            document=document,
+            key=idempotency_key,
         )
         return result
 

@@ -544,6 +544,27 @@ class Backup(TypedDict):
     """A free-text description."""
 
 
+class BackupCopies(TypedDict):
+    """A job's last verified copy, and its last unverified copy if that is newer."""
+
+    verified: BackupCopy | None
+    unverified: BackupCopy | None
+
+
+class BackupCopy(TypedDict):
+    """A copy that a run of a backup job reported."""
+
+    execution_id: str
+    reported_at: str
+    machine: str
+    location: str
+    """The output `backup_copy`: a path or a snapshot."""
+    restore_command: str
+    """The output `backup_restore`."""
+    size: dict[str, float]
+    """Those of the metrics `bytes`, `files` and `rows` that were reported."""
+
+
 class BackupFolders(TypedDict):
     """The directories in which a node may store backups and cold storage."""
 
@@ -10496,6 +10517,17 @@ class TemplateChange(TypedDict):
     kind: Literal["updated", "kept", "agreed", "conflict"]
 
 
+class TemplateCheck(TypedDict):
+    """The result of testing a template's requirements."""
+
+    passed: bool
+    execution_id: str
+    machine: str
+    """The node or worker that ran the check."""
+    output: str
+    error: str
+
+
 class TemplateDetail(TypedDict):
     """A job template with all of its versions, newest first."""
 
@@ -10519,6 +10551,11 @@ class TemplateDetail(TypedDict):
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[list[str]]
     """The prerequisites of a job from this template, such as programs and permissions."""
+    check: NotRequired[str]
+    """A script that tests the requirements without changing anything. It runs in place of the
+    script of the job's first command, with the same environment, and passes with exit status
+    0.
+    """
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]
@@ -10558,6 +10595,11 @@ class TemplateDocument(TypedDict):
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[list[str]]
     """The prerequisites of a job from this template, such as programs and permissions."""
+    check: NotRequired[str]
+    """A script that tests the requirements without changing anything. It runs in place of the
+    script of the job's first command, with the same environment, and passes with exit status
+    0.
+    """
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]
@@ -10623,6 +10665,8 @@ class TemplateUpgrade(TypedDict):
     changes: list[TemplateChange]
     conflicts: list[str]
     needs: list[dict[str, Any]]
+    values: NotRequired[dict[str, str]]
+    """The values that were set before the upgrade. A secret is `***`, unless it is a reference."""
 
 
 class TemplateVariable(TypedDict):
@@ -11203,6 +11247,10 @@ class UpgradeRequest(TypedDict):
 
     version: NotRequired[str]
     values: NotRequired[dict[str, Any]]
+    unset: NotRequired[list[str]]
+    """Variables to clear, or to return to their defaults."""
+    adopt_edits: NotRequired[bool]
+    """Treat a manual edit of a variable's field as that variable's value."""
     dry_run: NotRequired[bool]
     resolve: NotRequired[dict[str, Literal["mine", "theirs"]]]
 

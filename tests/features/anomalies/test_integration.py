@@ -191,3 +191,26 @@ def test_a_load_that_writes_no_rows_is_reported_wherever_durations_are(
         wait_for(lambda: "A metric dropped to zero" in str(reported()), what="the export")
         assert ["default/load", "rows", "Dropped to zero"] in reported()
         assert "Unusual runs" not in str(reported())
+
+
+def test_a_shrinking_backup_is_an_anomaly_also_in_a_workflow_step(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    script = """echo >> "$CHRONOS_JOB_ID"; runs=$(wc -l < "$CHRONOS_JOB_ID")
+    echo "bytes=$((runs > 35 ? 900000 : 5000000 + runs))" >> "$CHRONOS_OUTPUT"
+    """
+    command = {"run": script, "directory": str(tmp_path)}
+    workflow = {"nodes": {"backup": {"type": "script", "config": command}}}
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        for kind, options in (("command", command), ("workflow", workflow)):
+            fields = {"name": kind, "schedule": "@every 1s", "enabled": True}
+            dispatch = {"type": kind, kind: options}
+            node.request("POST", "/api/v1/jobs", json=fields | {"dispatch": dispatch})
+
+        def shrunk() -> set[str]:
+            return {row["job_name"] for row in list_anomalies(node) if row.get("metric") == "bytes"}
+
+        wait_for(lambda: shrunk() == {"command", "workflow.backup"}, 120, "both anomalies")

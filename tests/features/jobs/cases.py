@@ -21,6 +21,7 @@ CASES = {
     "act_on_many": Case("bulk", {"do": "enable", "jobs": ["$new_job"]}),
     "preview_schedule": Case("schedules/preview?schedule=@daily"),
     "job_stats": Case("jobs/$job/stats"),
+    "read_copies": Case("jobs/$job/copies"),
     "list_job_metrics": Case("jobs/$job/metrics"),
     "read_statistics": Case("jobs/$job/statistics"),
 }

@@ -105,3 +105,25 @@ async def test_changes_of_a_rerun_are_visible_only_in_the_namespace_of_that_run(
         sight = visibility_of(Access([Grant(("*",), namespace_set_of((namespace,)))]))
         with VisibleHistory(cluster.door.history, sight).cursor() as db:
             assert bool(db.execute("FROM replay_changes").fetchall()) == (namespace == "prod")
+
+
+@pytest.mark.parametrize(
+    ("role", "reason"),
+    [
+        ({"permissions": ["job:*", "execution:*"]}, "command:run"),
+        ({"permissions": ["job:read", "job:create", "command:run"]}, "job:trigger"),
+        (AUTHOR | {"permissions": ["job:*", "execution:*", "command:run"]}, "approv"),
+    ],
+)
+async def test_a_template_check_needs_what_creating_and_running_need(cluster, role, reason):
+    job = {"schedule": "@daily", "dispatch": {"type": "command", "command": {"run": "true"}}}
+    about = {"category": "backup", "name": "x", "version": "1.0.0", "title": "X"}
+    await cluster.call("POST", "templates", about | {"check": "true", "job": job})
+    await cluster.call("POST", "roles", role | {"name": "checker"})
+    headers = bearer(await key_of(cluster, "a", "checker"))
+    response = await cluster.client.post(
+        "/api/v1/templates/backup/x/check", json={}, headers=headers
+    )
+    assert response.is_client_error
+    assert reason in response.text
+    assert [job.name for job in cluster.door.store.view.jobs()] == ["a"]

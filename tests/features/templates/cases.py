@@ -10,6 +10,7 @@ CASES = {
         "templates/reporting/$template/preview", {"name": "$new_name"}, "job:create"
     ),
     "install_template": Case("templates/reporting/$template/install", {"name": "$new_name"}),
+    "check_template": Case("templates/reporting/$template/check", {}, status=409),
     "withdraw_template": Case("templates/reporting/$new_template"),
     "upgrade_job": Case("jobs/$new_installed_job/template/upgrade", {}),
 }
@@ -20,5 +21,6 @@ PAGES = [
     ("templates.marketplace", {}),
     ("templates.installed", {}),
     ("templates.template", {"ref": "notification/slack-message"}),
+    ("templates.template", {"job": "$installed_job"}),
     ("templates.upgrade", {"id": "$installed_job"}),
 ]

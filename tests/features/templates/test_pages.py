@@ -69,7 +69,9 @@ def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
     at = module_pages.open("templates.installed")
     assert "template withdrawn" in texts(at)
     at.button(key=f"upgrade_{identity}").click().run()
-    assert module_pages.went == [("upgrade", {"id": identity})]
+    assert module_pages.went == [("template", {"job": identity, "version": "newest"})]
+    module_pages.open("templates.upgrade", id=identity)
+    assert module_pages.went[1] == module_pages.went[0], "the former URL leads to the same form"
 
 
 def test_a_form_is_generated_from_the_variables_and_previewed(module_pages: Pages) -> None:
@@ -126,7 +128,7 @@ def test_upgrade_is_disabled_until_conflicts_are_resolved(module_pages: Pages) -
     client, identity = module_pages.client, install_digest(module_pages, "conflict")
     client.jobs.patch(identity, {"timeout": "3m"})
     publish_yaml(client, custom_template("1.1.0", timeout="2m"), "conflict")
-    at = module_pages.open("templates.upgrade", id=identity)
+    at = module_pages.open("templates.template", job=identity, version="newest")
     assert labelled(at.button, "Upgrade").disabled
     (choice,) = at.segmented_control
     choice.set_value("theirs").run()
@@ -139,10 +141,10 @@ def test_upgrade_prompts_for_a_missing_value(module_pages: Pages) -> None:
     client, identity = module_pages.client, install_digest(module_pages, "needs")
     client.jobs.patch(identity, {"webhook": {"auth": None}})
     publish_yaml(client, custom_template("1.1.0"), "needs")
-    at = module_pages.open("templates.upgrade", id=identity)
+    at = module_pages.open("templates.template", job=identity, version="newest")
     assert "cannot be recovered" in texts(at)
     assert labelled(at.button, "Upgrade").disabled
-    at.text_input[0].set_value("another-token").run()
+    labelled(at.text_input, "Token").set_value("another-token").run()
     publish_yaml(client, custom_template("1.2.0"), "needs")
     press(at, "Upgrade")
     assert client.jobs.read(identity)["tags"]["chronos-template-version"] == "1.0.0"

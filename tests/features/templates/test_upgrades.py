@@ -41,3 +41,13 @@ def test_a_job_from_an_older_version_upgrades_to_the_newest(
     assert upgraded.webhook.method == fresh.webhook.method
     assert upgraded.webhook.headers.keys() == fresh.webhook.headers.keys()
     assert upgraded.guarantee == fresh.guarantee
+
+
+def test_the_form_recovers_all_values_of_each_built_in_template() -> None:
+    for shelf in built_in():
+        template = shelf.newest
+        values = validate_template_values(template, sample_values(template))
+        spec, _ = parse_job(job_from_template(template, values))
+        instance = TemplateInstance(known("job_a", spec), template.ref, template.version, shelf)
+        plan = plan_upgrade(instance, template, {}, {}, Defaults(), adopt_edits=True)
+        assert (plan.needs, plan.changes) == ([], []), template.ref
