@@ -110,16 +110,16 @@ def _last_copy(console: Console, copies: types.BackupCopies, zone: str) -> None:
     with card(
         "Last verified copy", ago(copy["reported_at"], _now()) if copy else "", key="job_copy"
     ):
-        if newest := copies["unverified"]:
-            st.warning(plain(unverified_warning(copies)), icon=":material/warning:")
-            console.link(
-                "Open the run of the unverified copy", "execution", id=newest["execution_id"]
-            )
         if copy:
             st.text(f"{copy['location']}\n{describe_copy(copy, clock(copy['reported_at'], zone))}")
             if copy["restore_command"]:
                 st.caption("To restore it, run this command on that machine:")
                 st.code(copy["restore_command"], language="bash", wrap_lines=True)
+        if newest := copies["unverified"]:
+            st.warning(plain(unverified_warning(copies)), icon=":material/warning:")
+            console.link(
+                "Open the run of the unverified copy", "execution", id=newest["execution_id"]
+            )
 
 
 def _now() -> datetime:

@@ -188,18 +188,12 @@ def plan_upgrade(
     changes = _resolve_conflicts(merged, changes, decided)
     if disputed and mine.get("dispatch", {}).get("type") != theirs.get("dispatch", {}).get("type"):
         # Targets of different types cannot be mixed, so one side's target is taken as a whole.
-        keeps_mine = any(
-            change.field in disputed and change.kind != "updated" for change in changes
-        )
+        outcomes = {change.kind for change in changes if change.field in disputed}
+        winner, kind = (theirs, "updated") if outcomes == {"updated"} else (mine, "kept")
         for name in _TARGET_FIELDS:
-            _put(merged, name, (mine if keeps_mine else theirs).get(name, ABSENT))
-        changes = [
-            change
-            for change in changes
-            if change.field in disputed
-            or not _is_target(change)
-            or change.kind == ("kept" if keeps_mine else "updated")
-        ]
+            _put(merged, name, winner.get(name, ABSENT))
+        if "conflict" not in outcomes:  # until then, the user needs to see both targets
+            changes = [each for each in changes if each.kind == kind or not _is_target(each)]
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))
