@@ -36,6 +36,8 @@ ADMIN_PASSWORD: Final = "admin-password"  # a file name
 """File with the first administrator's password. Backups leave it out."""
 AUDIT_ALARM: Final = "audit-alarm"
 """File that holds an audit log alarm until the cluster has recorded it."""
+LATER_RUNS: Final = "later-runs.csv"
+"""File in which a restore lists the runs that followed its restore point."""
 STAGING: Final = ".restoring"
 """The folder in which a restore builds the new files."""
 REPLACED: Final = ".replaced"
@@ -82,6 +84,7 @@ NODE_FILE_PATTERNS: Final = (
     PREVIOUS,
     generated.FOLDER,
     AUDIT_ALARM,
+    LATER_RUNS,
     "*.log",
     KEYS,
     ADMIN_PASSWORD,

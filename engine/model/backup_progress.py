@@ -2,8 +2,18 @@
 
 from __future__ import annotations
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import Instant
 from engine.core.value import Record
+
+
+class UsedLocation(Record, frozen=True, kw_only=True):
+    """The location that has a backup's files, and the nodes and hosts that have written to it."""
+
+    url: str
+    writers: tuple[str, ...] = ()
+    is_mounted: bool = False
 
 
 class BackupProgress(Record, frozen=True, kw_only=True):
@@ -29,3 +39,5 @@ class BackupProgress(Record, frozen=True, kw_only=True):
     checked_us: Instant = 0
     fault: str = ""
     asked_us: Instant = 0
+    location: UsedLocation | UnsetType = UNSET
+    """Recorded from log level 6 on."""

@@ -125,6 +125,7 @@ class Rules:
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
         self.records_attempt_reports: Final = level >= 6
+        self.records_backup_locations: Final = level >= 6
         self.records_causes_of_steps: Final = level >= 6
         self.records_work: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6

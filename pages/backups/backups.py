@@ -66,10 +66,11 @@ def _backup_card(
     with card(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
         location_error(console, name, status["fault"], console.client.backups.take_over)
         if status["since"]:
+            start = "Before this error, you could" if status["fault"] else "You can"
             st.markdown(
-                f"You can restore any time from **{clock(status['since'], console.zone)}** to "
+                f"{start} restore any time from **{clock(status['since'], console.zone)}** to "
                 f"**{clock(status['through'], console.zone)}**. The backup takes "
-                f"{max(0.1, status['size_bytes'] / 1e6):,.1f} MB, and was last verified at "
+                f"{max(0.1, status['size_bytes'] / 1e6):,.1f} MB, and passed a test restore at "
                 f"{clock(status['checked_at'], console.zone)}."
             )
         same_disk_warning(spec["place"], on_data_disk)

@@ -24,7 +24,10 @@ def location_error(console: Console, name: str, error: str, take_over: Callable[
     if error:
         st.markdown(f":red[{plain(error)}]")
     if error.endswith(f"take-over {name}"):
-        effect = "The other cluster stops writing there. Do this only if this cluster replaces it."
+        effect = (
+            "This cluster starts writing there, and any other stops. Do this only if this cluster "
+            "replaces the other, or if the location is meant to be empty."
+        )
         confirm_button(
             "Take over location",
             subject_key(f"take_over_{name}", error),

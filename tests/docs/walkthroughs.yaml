@@ -121,7 +121,6 @@ monitoring/sql:
 operations/backup-and-restore:
   setup: curl -fsS -X PUT "$S3/company-backups"
   files: {"kind: connection": backup.yaml}
-  skip: {"kind: backup name: night place": needs a mounted folder}
   before:
     cluster cold-storage take-over: |
       echo '{kind: depot, name: old, connection: s3, place: company-backups/history}' >depot.yaml

@@ -57,13 +57,13 @@ class Machine(Node):
         self.home.mkdir(parents=True, exist_ok=True)
         variables = {"XDG_CONFIG_HOME": str(self.home / "config")}
         with (self.home / "output.log").open("wb") as log:
-            if self.forks:
+            if self.forks and self.source == ROOT:
                 variables |= self.environment
                 self.process = self.forks.start(SERVE[0], list(self.arguments), log, **variables)
             else:
                 command = [sys.executable, "-m", *SERVE, *self.arguments]
                 self.process = subprocess.Popen(
-                    command, cwd=ROOT, env=os.environ | variables, stdout=log, stderr=log
+                    command, cwd=self.source, env=os.environ | variables, stdout=log, stderr=log
                 )
         return self
 

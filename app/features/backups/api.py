@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-from contextlib import suppress
-from pathlib import Path
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -15,6 +13,7 @@ from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.status import StatusRouter, each
 from app.config.sections import ClusterSettings
+from app.features.backups.locations import device_of
 from app.features.backups.metrics import backup_error
 from app.features.backups.schemas import BackupFolders, BackupStates, BackupStatus
 from app.features.backups.take_over import take_over
@@ -35,19 +34,11 @@ async def list_backup_folders(request: Request) -> Reply[BackupFolders]:
 
 def _folders(settings: ClusterSettings) -> BackupFolders:
     folders = [os.path.realpath(folder) for folder in settings.backup_folders]
-    data_disk = _device_of(os.path.realpath(settings.data_dir))
+    data_disk = device_of(os.path.realpath(settings.data_dir))
     return {
         "folders": folders,
-        "on_data_disk": [folder for folder in folders if _device_of(folder) == data_disk],
+        "on_data_disk": [folder for folder in folders if device_of(folder) == data_disk],
     }
-
-
-def _device_of(folder: str) -> int | None:
-    """Return the device on which a directory is or would be created, or None if unknown."""
-    for path in (Path(folder), *Path(folder).parents):
-        with suppress(OSError):
-            return path.stat().st_dev
-    return None
 
 
 @router.post(

@@ -5,12 +5,21 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from app.features.backups.messages import StorageLocation
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Egress
 from engine.model.kinds.storage_location import Placed
+
+
+def device_of(folder: str) -> int | None:
+    """Return the device on which a directory is or would be created, or None if unknown."""
+    for path in (Path(folder), *Path(folder).parents):
+        with suppress(OSError):
+            return path.stat().st_dev
+    return None
 
 
 class LocationResolver:

@@ -9,6 +9,9 @@ import msgspec
 
 from app.features.backups.ownership import Claimant
 
+DAMAGED = "damaged"
+"""The field of a `Problem` that is in a chain's files, rather than in the access to them."""
+
 
 class StorageLocation(msgspec.Struct, frozen=True, kw_only=True):
     """A backup location: a local directory, or a path in an S3 bucket with its credentials.
@@ -40,14 +43,16 @@ class TransferTask(msgspec.Struct, frozen=True, kw_only=True):
     send: list[str] = []  # msgspec copies this default for each instance
     remove: list[str] = []
     is_asking: bool = False
+    may_be_empty: bool = False
+    previous: str = ""
+    """A file that the upload continues, and that must therefore still exist."""
 
 
 class VerifyTask(msgspec.Struct, frozen=True, kw_only=True):
-    """A request to test-restore one snapshot of a backup chain and verify the result."""
+    """A request to test-restore the latest state of a backup chain and verify the result."""
 
     place: StorageLocation
     chain: str
-    point: int
 
 
 class BackupFile(msgspec.Struct, frozen=True):

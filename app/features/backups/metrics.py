@@ -8,7 +8,7 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.features.backups.ownership import FOREIGN
+from app.features.backups.ownership import FOREIGN, MISSING
 from app.node.context import NodeContext
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import MINUTE_US, SECOND_US
@@ -61,7 +61,7 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[Alar
                 Alarm(
                     AlarmCode.BACKUP_FAILING,
                     f"backup {backup.name} is failing: recent changes cannot be restored; "
-                    f"{error if FOREIGN in error else advice}",
+                    f"{error if FOREIGN in error or MISSING in error else advice}",
                     backup.name,
                 )
             )
@@ -80,15 +80,21 @@ class BackupMetrics(Collector):
         self._leads = leads
 
     def collect(self) -> Iterator[Metric]:
-        """Yield the latest restorable time of each enabled backup, on the leader only."""
+        """Yield the restorable and verified times of each enabled backup, on the leader only."""
         through = GaugeMetricFamily(
             "chronos_backup_through_timestamp_seconds",
             "Latest point in time that can be restored from the backup.",
             labels=("backup",),
         )
+        verified = GaugeMetricFamily(
+            "chronos_backup_verified_timestamp_seconds",
+            "When a test restore from the backup last succeeded.",
+            labels=("backup",),
+        )
         for name, archived in enabled_backups(self._view) if self._leads() else ():
             through.add_metric((name,), archived.through_us / SECOND_US)
-        yield through
+            verified.add_metric((name,), archived.checked_us / SECOND_US)
+        yield from (through, verified)
 
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""

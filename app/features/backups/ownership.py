@@ -19,6 +19,7 @@ from engine.raft.membership import Membership
 
 OWNER_FILE: Final = "owner.json"
 FOREIGN: Final = "belongs to another cluster"
+MISSING: Final = "is missing or has lost this backup's files"
 _CLUSTER_DATA: Final = re.compile(r"(\d{8}T\d{6}Z|days)/")
 """Matches the files of backup chains and the manifests of cold storage."""
 

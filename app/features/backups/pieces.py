@@ -107,15 +107,22 @@ class Chain:
         latest = (*self.states[-1:], *self.log[-1:])
         return max((piece.at_us for piece in latest), default=self.begun_us)
 
+    def plan(self, until_us: Instant | None = None) -> RestorePlan | None:
+        """Plan a restore from this chain alone. Return None if it lacks files for that."""
+        try:
+            return RestorePlan.up_to([self], until_us)
+        except NotInBackup:
+            return None
+
     def resume(self, recorded: BackupProgress, tail: Tail) -> BackupProgress | None:
-        """Return the progress at this chain's end, or None if it is not a copy of this log.
+        """Return the progress at this chain's end, or None if it is no complete copy of this log.
 
         A leader may have uploaded more than it recorded. The last file then has the time of the
         same entry in this node's log.
         """
-        if not self.states:
+        if (plan := self.plan()) is None:
             return None
-        last = max((self.states[-1], *self.log[-1:]), key=lambda piece: piece.upto)
+        last = plan.end
         rows = self.rows[-1].upto if self.rows else 0
         is_recorded = (self.name, last.upto) == (recorded.chain, recorded.through)
         if rows > last.upto or not (is_recorded or tail.time_at(last.upto) == last.at_us):
@@ -168,6 +175,11 @@ class RestorePlan(NamedTuple):
     state: Piece
     rows: Sequence[Piece]
     log: Sequence[Piece]
+
+    @property
+    def end(self) -> Piece:
+        """The file with the last log entry that can be restored."""
+        return self.log[-1] if self.log else self.state
 
     @classmethod
     def up_to(cls, chains: Sequence[Chain], until_us: Instant | None = None) -> Self:

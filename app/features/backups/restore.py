@@ -2,29 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from msgspec import structs
 
+from app.features.backups.later_runs import LaterRuns
 from app.features.backups.lineage import select_chains, writer_of
-from app.features.backups.pieces import Chain, Module, Piece, RestorePlan, unpack_entries
+from app.features.backups.pieces import Chain, Module, RestorePlan
+from app.features.backups.reading import entries, load, load_rows
 from app.features.backups.storage import Storage
 from app.features.plugins.catalog import modules_of
 from app.features.plugins.files import ModuleFiles
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
 from engine.core.ids import Instant, new_request_id
+from engine.core.version import LEVEL
 from engine.federation.register import Register
 from engine.history.store import History
 from engine.model.resource import PLUGIN, REGION
 from engine.raft.membership import StoredMembership, write_membership
 from engine.raft.pysync.bootstrap import write_initial_state
-from engine.raft.pysync.snapshots import SnapshotDamaged, open_snapshot
 from engine.raft.replica import Replica
-from engine.raft.tail import Line
 from engine.state.entry import Entry, encode
+from engine.state.messages import Command, Rejected
+from engine.state.messages.backups import SkipLaterRuns
 from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources
 
@@ -47,6 +50,8 @@ def restore(
     *,
     is_new_region: bool = False,
     chain_name: str = "",
+    repeats_runs: bool = False,
+    report: Callable[[str], object] = lambda _: None,
 ) -> RestoredPosition:
     """Restore a data directory to a point in time, by default the backup's latest.
 
@@ -56,6 +61,8 @@ def restore(
         until_us: the point in time to restore.
         is_new_region: whether the result will be a new cluster alongside the original one.
         chain_name: selects a cluster by its newest chain, if several have written to the location.
+        repeats_runs: whether the runs that followed `until_us` may run again.
+        report: receives the lines that describe those runs.
 
     Raises:
         NotInBackup: the backup does not cover that time.
@@ -81,6 +88,12 @@ def restore(
             reached = RestoredPosition(line.entry, line.at_us)
             if history.lag > HISTORY_LAG_MAX:
                 history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
+        if until_us is not None:
+            later = LaterRuns(storage, replica.view, report)
+            later.read(chains[chains.index(chain) :], data_dir)
+            later.describe(are_repeated=repeats_runs)
+            if not repeats_runs:
+                reached = _apply(replica, reached, later.commands(), replica.level)
         if is_new_region:
             reached = _detach_from_regions(replica, reached)
             # The original keeps running.
@@ -115,63 +128,32 @@ def _detach_from_regions(replica: Replica, reached: RestoredPosition) -> Restore
     view = replica.view
     forget = ApplyResources(delete=tuple(region.key for region in view.resources(REGION)))
     alone = NoteRegister(epoch=view.epoch, register=Register())
-    entry = reached.entry
-    for command in (forget, alone) if forget.delete else ():
+    return _apply(replica, reached, (forget, alone) if forget.delete else (), LEVEL)
+
+
+def _apply(
+    replica: Replica, reached: RestoredPosition, commands: Iterable[Command], level: int
+) -> RestoredPosition:
+    """Apply commands to a restored state. They become part of its snapshot, not of a log."""
+    view, entry = replica.view, reached.entry
+    for command in commands:
         entry += 1
         log_entry = Entry(
             at=reached.at_us,
             actor="restore",
             request_id=new_request_id(),
             command=command,
+            level=level,
             clock=view.clock,
             replaced_level=view.replaced_level,
         )
-        replica.apply(entry, encode(log_entry))
-    return RestoredPosition(entry, reached.at_us)
-
-
-def entries(storage: Storage, chain: str, pieces: Iterable[Piece], after: int) -> Iterator[Line]:
-    """Yield the log entries in backup pieces that come after the index `after`.
-
-    Raises:
-        CorruptData: a piece is damaged.
-    """
-    for piece in pieces:
-        with storage.local(f"{chain}/{piece.name}") as path:
-            lines = unpack_entries(path.read_bytes(), piece.name)
-        yield from (line for line in lines if line.entry > after)
-        after = piece.upto
-
-
-def load(
-    storage: Storage, chain: str, piece: Piece, take: Callable[[Iterable[bytes], int], None]
-) -> None:
-    """Pass the snapshot in a backup piece to the callback `take`.
-
-    Raises:
-        CorruptData: the snapshot is damaged.
-    """
-    with storage.local(f"{chain}/{piece.name}") as path:
-        try:
-            with open_snapshot(path) as (_, last, state):
-                take(state, last[1])
-        except SnapshotDamaged as error:
-            raise CorruptData(f"the backup snapshot {piece.name} is damaged: {error}") from error
-
-
-def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes], object]) -> None:
-    """Pass the history rows in a backup piece to the callback `take`.
-
-    Raises:
-        CorruptData: the file is damaged; the message names it.
-    """
-    with storage.local(f"{chain}/{piece.name}") as path:
-        try:
-            take(path.read_bytes())
-        except CorruptData as error:
+        result = replica.apply(entry, encode(log_entry))
+        if isinstance(result, Rejected) and isinstance(command, SkipLaterRuns):
             raise CorruptData(
-                f"cannot read the backup file {chain}/{piece.name}: {error}"
-            ) from error
+                f"the runs after this time cannot be skipped: {result.message}; restore with "
+                "--repeat-runs, start with --standby, and release the node with --from-now"
+            )
+    return RestoredPosition(entry, reached.at_us)
 
 
 def _raise_history_gap(held: int, through: int) -> None:

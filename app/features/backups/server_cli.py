@@ -80,12 +80,18 @@ def restore(
             help="Continue backups in this location. The original cluster stops writing to it.",
         ),
     ] = False,
+    repeat_runs: Annotated[
+        bool,
+        typer.Option("--repeat-runs", help="Let the runs that followed the --at time run again."),
+    ] = False,
 ) -> None:
     """Restore a data directory from a backup, after verifying all of the backup's files."""
     folder = configured_data_dir(config, data_dir)
     with report_errors():
         if new_region and take_over:
             raise ChronosError("a new region needs its own backup location: omit --take-over")
+        if repeat_runs and not at:
+            raise ChronosError("--repeat-runs applies to the runs after a point in time: add --at")
         if source.startswith(BUCKET) or Path(source).is_dir():
             message = _restore_online_backup(
                 source,
@@ -95,6 +101,7 @@ def restore(
                 replace=replace,
                 is_new_region=new_region,
                 take_over=take_over,
+                repeats_runs=repeat_runs,
             )
         elif at:
             raise ChronosError(
@@ -124,6 +131,7 @@ def _restore_online_backup(
     replace: bool,
     is_new_region: bool,
     take_over: bool,
+    repeats_runs: bool,
 ) -> str:
     """Restore from an online backup, and return a message with the restored time."""
     from app.features.backups.ownership import Owner
@@ -142,7 +150,15 @@ def _restore_online_backup(
         else:
             location = StorageLocation(path=str(Path(source).resolve()))
         storage = Storage(location, fresh)
-        restored = restore(storage, fresh, until_us, is_new_region=is_new_region, chain_name=chain)
+        restored = restore(
+            storage,
+            fresh,
+            until_us,
+            is_new_region=is_new_region,
+            chain_name=chain,
+            repeats_runs=repeats_runs,
+            report=lambda line: typer.echo(line, err=True),
+        )
         if take_over:
             storage.set_owner(Owner(read_membership(fresh / "raft").membership.cluster_id))
     return f"{folder} was restored to {rfc3339(restored.at_us)}"

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import tempfile
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from hashlib import sha256
@@ -23,6 +25,8 @@ T = TypeVar("T")
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
+CHECKSUM_VARIABLE: Final = "AWS_REQUEST_CHECKSUM_CALCULATION"
+_environment_lock = threading.Lock()
 
 
 class StorageAccessError(ChronosError):
@@ -44,7 +48,13 @@ class Storage:
         self._location = place
         self._claimant = claimant or Claimant()
         self._temp_dir = spare
-        self._fs = _bucket(place, spare) if place.is_bucket else fs.LocalFileSystem()
+        # Many other S3 servers refuse the chunked uploads in which checksums are sent to AWS.
+        self._omits_checksums = bool(place.endpoint) and ".amazonaws.com" not in place.endpoint
+        self._fs = (
+            _bucket(place, spare, omits_checksums=self._omits_checksums)
+            if place.is_bucket
+            else fs.LocalFileSystem()
+        )
 
     def _full_path(self, name: str) -> str:
         return str(PurePosixPath(self._location.path, name))
@@ -64,6 +74,11 @@ class Storage:
             for info in infos
             if info.is_file
         ]
+
+    def exists(self, name: str) -> bool:
+        """Return whether the location has a file."""
+        with _wrap_os_errors():
+            return bool(self._fs.get_file_info(self._full_path(name)).is_file)
 
     def owner(self) -> Owner:
         """Return the location's owner, which has no cluster ID if none is recorded."""
@@ -117,9 +132,21 @@ class Storage:
         self._upload(BytesIO(), name)
 
     def _upload(self, file: BinaryIO, name: str) -> None:
+        try:
+            self._write(self._fs, file, name)
+        except StorageAccessError as error:
+            if not self._omits_checksums:
+                raise
+            file.seek(0)
+            try:  # a bucket with Object Lock requires checksums
+                self._write(_bucket(self._location, self._temp_dir), file, name)
+            except StorageAccessError:
+                raise error from None
+
+    def _write(self, filesystem: Any, file: BinaryIO, name: str) -> None:
         with _wrap_os_errors():
             if self._location.is_bucket:
-                output = self._fs.open_output_stream(self._full_path(name), compression=None)
+                output = filesystem.open_output_stream(self._full_path(name), compression=None)
             else:
                 target = Path(self._full_path(name))
                 target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -147,9 +174,8 @@ class Storage:
 
     def read_json(self, name: str, kind: type[T]) -> T:
         """Read a small JSON file. The result has the default values if there is no such file."""
-        with _wrap_os_errors():
-            if not self._fs.get_file_info(self._full_path(name)).is_file:
-                return kind()
+        if not self.exists(name):
+            return kind()
         try:
             with self.local(name) as path:
                 return msgspec.json.decode(path.read_bytes(), type=kind)
@@ -179,7 +205,7 @@ def _wrap_os_errors() -> Iterator[None]:
         raise StorageAccessError(str(error).partition(" Detail:")[0]) from error
 
 
-def _bucket(location: StorageLocation, spare: Path) -> Any:
+def _bucket(location: StorageLocation, spare: Path, *, omits_checksums: bool = False) -> Any:
     from pyarrow import fs
 
     options: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
@@ -199,4 +225,12 @@ def _bucket(location: StorageLocation, spare: Path) -> Any:
         if not bundle.exists() or bundle.read_text() != location.ca:
             bundle.write_text(location.ca)
         options["tls_ca_file_path"] = str(bundle)
-    return fs.S3FileSystem(**options)
+    with _environment_lock:
+        if not omits_checksums or CHECKSUM_VARIABLE in os.environ:
+            return fs.S3FileSystem(**options)
+        # PyArrow has no option for this. The commands of jobs must not inherit the variable.
+        os.environ[CHECKSUM_VARIABLE] = "when_required"
+        try:
+            return fs.S3FileSystem(**options)
+        finally:
+            del os.environ[CHECKSUM_VARIABLE]

@@ -5,19 +5,24 @@ The leader's backup task sends the requests.
 
 from __future__ import annotations
 
+import random
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import Final
 
-from app.features.backups.messages import BackupFile, TransferTask, VerifyTask
-from app.features.backups.ownership import ForeignLocation
-from app.features.backups.pieces import Chain, Piece, chains_of
-from app.features.backups.restore import entries, load, load_rows
+from app.features.backups.messages import DAMAGED, BackupFile, TransferTask, VerifyTask
+from app.features.backups.ownership import MISSING, OWNER_FILE, ForeignLocation
+from app.features.backups.pieces import NotInBackup, RestorePlan, chains_of
+from app.features.backups.reading import entries, load, load_rows
 from app.features.backups.storage import Storage, StorageAccessError
 from engine.core.errors import CorruptData, InvalidDocument, Problem
 from engine.history.storage.transfer import unpack
 from engine.raft.replica import Replica
+
+OLD_ROWS_BYTES: Final = 64 << 20
+"""How much of the history that earlier test restores have read is read again, chosen at random."""
 
 
 def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
@@ -28,6 +33,11 @@ def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
     """
     with _storage_errors():
         storage = Storage(errand.place, folder, errand.claimant)
+        if not _is_present(storage, errand):
+            raise StorageAccessError(
+                f"{errand.place.path} {MISSING}; mount it again, or to start anew there, run: "
+                f"chronosctl cluster {errand.claimant.command}"
+            )
         for name in errand.send:
             storage.put(folder / name, f"{errand.chain}/{name}")
             (folder / name).unlink()
@@ -35,32 +45,44 @@ def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
             storage.remove(chain)
         if errand.is_asking:
             storage.claim()  # before the caller takes a snapshot that it could not store
-            yield from (BackupFile(name, size) for name, size in storage.files())
+            yield from (BackupFile(name, size) for name, size in storage.files(errand.chain))
+
+
+def _is_present(storage: Storage, task: TransferTask) -> bool:
+    if task.previous:
+        return storage.exists(task.previous)
+    # Older releases wrote no owner, and a bucket's lifecycle rule may have deleted it.
+    return task.may_be_empty or storage.exists(OWNER_FILE) or bool(chains_of(storage.files()))
 
 
 def try_out(folder: Path, trial: VerifyTask) -> Iterator[BackupFile]:
-    """Verify a snapshot by replaying the log from the previous one, and read new history.
+    """Restore a chain's latest state in memory, also from the previous snapshot, and read history.
 
     Raises:
-        InvalidDocument: a file is damaged, or the replayed state differs from the snapshot.
+        InvalidDocument: a file is missing or damaged, or the two states differ.
     """
     with _storage_errors():
         storage = Storage(trial.place, folder)
-        chain = next(
-            candidate for candidate in chains_of(storage.files()) if candidate.name == trial.chain
-        )
-        *before, point = [state for state in chain.states if state.upto <= trial.point]
-        expected_hash = _state_hash(storage, chain, point, point)
-        is_comparable = bool(before) and _log_connects(chain, before[-1], point)
-        if is_comparable and _state_hash(storage, chain, before[-1], point) != expected_hash:
-            raise CorruptData(
-                f"snapshot {point.name} differs from the state produced by replaying the log "
-                f"from {before[-1].name}"
+        sizes = dict(storage.files(trial.chain))
+        chains = chains_of(sizes.items())
+        plan = RestorePlan.up_to(chains)
+        expected_hash, read_upto = _state_hash(storage, plan), 0
+        for state in chains[0].states[-2:-1]:
+            earlier, read_upto = (
+                plan._replace(state=state, log=chains[0].log_after(state)),
+                state.upto,
             )
-        for piece in chain.rows:
-            if piece.after >= (before[-1].upto if before else 0):
-                load_rows(storage, chain.name, piece, partial(unpack, watermark=piece.after))
-        yield BackupFile(point.name, 0)
+            if earlier.end.upto == plan.end.upto and _state_hash(storage, earlier) != expected_hash:
+                raise CorruptData(
+                    f"snapshot {plan.state.name} differs from the state produced by replaying the "
+                    f"log from {state.name}"
+                )
+        budget = OLD_ROWS_BYTES
+        for piece in random.sample(plan.rows, len(plan.rows)):
+            if piece.after >= read_upto or budget > 0:
+                load_rows(storage, plan.chain, piece, partial(unpack, watermark=piece.after))
+                budget -= sizes[f"{plan.chain}/{piece.name}"] if piece.after < read_upto else 0
+        yield BackupFile(plan.end.name, 0)
 
 
 @contextmanager
@@ -68,26 +90,16 @@ def _storage_errors() -> Iterator[None]:
     """Convert storage and corruption errors into messages instead of crashing the process."""
     try:
         yield
-    except (StorageAccessError, ForeignLocation, CorruptData) as error:
+    except (StorageAccessError, ForeignLocation) as error:
         raise InvalidDocument([Problem("", str(error))]) from error
+    except (CorruptData, NotInBackup) as error:
+        raise InvalidDocument([Problem(DAMAGED, str(error))]) from error
 
 
-def _log_connects(chain: Chain, before: Piece, point: Piece) -> bool:
-    """Return whether the backed-up log leads from one snapshot to another without a gap."""
-    log = chain.log_after(before)
-    return bool(log) and log[-1].upto >= point.upto
-
-
-def _state_hash(storage: Storage, chain: Chain, begun: Piece, point: Piece) -> str:
-    """Hash the cluster state at log index `point`, replaying the log from snapshot `begun`.
-
-    Only one state is held in memory at a time.
-    """
-    replica = Replica(watermark=lambda: point.upto, on_gap=lambda *_: None)
-    load(storage, chain.name, begun, replica.restore)
-    if begun != point:
-        for line in entries(storage, chain.name, chain.log_after(begun), begun.upto):
-            if line.entry > point.upto:
-                break
-            replica.apply(line.entry, line.raw)
+def _state_hash(storage: Storage, plan: RestorePlan) -> str:
+    """Hash the state that a plan restores. Only one state is held in memory at a time."""
+    replica = Replica(watermark=lambda: plan.end.upto, on_gap=lambda *_: None)
+    load(storage, plan.chain, plan.state, replica.restore)
+    for line in entries(storage, plan.chain, plan.log, plan.state.upto):
+        replica.apply(line.entry, line.raw)
     return replica.state_hash()

@@ -15,10 +15,16 @@ from typing import Final
 import duckdb
 import msgspec
 import structlog
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.features.backups.locations import LocationResolver
-from app.features.backups.messages import BackupFile, TransferTask, VerifyTask
+from app.features.backups.messages import (
+    DAMAGED,
+    BackupFile,
+    StorageLocation,
+    TransferTask,
+    VerifyTask,
+)
 from app.features.backups.ownership import Claimant
 from app.features.backups.pieces import (
     LOG,
@@ -28,18 +34,20 @@ from app.features.backups.pieces import (
     Identity,
     Module,
     Piece,
+    RestorePlan,
     chain_name,
     chains_of,
     pack_entries,
 )
+from app.features.backups.used_location import describe_location, may_be_empty, with_earlier_writers
 from app.features.plugins.catalog import modules_of
 from app.features.plugins.files import ModuleFiles
 from app.node.resource_tasks import ResourceTasks
 from app.node.worker_process import WorkerProcess
-from engine.core.clock import SECOND_US, Clock
+from engine.core.clock import DAY_US, SECOND_US, Clock
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
-from engine.core.errors import ChronosError, NotReady
+from engine.core.errors import ChronosError, CorruptData, InvalidDocument, NotReady
 from engine.core.ids import Instant
 from engine.dispatch.egress import Egress
 from engine.history.storage.transfer import packed_range_end
@@ -50,6 +58,7 @@ from engine.model.resource import BACKUP, PLUGIN, Resource
 from engine.raft.membership import Membership
 from engine.raft.store import Store, accepted
 from engine.raft.tail import Tail
+from engine.state.levels import rules_at
 from engine.state.messages.backups import NoteBackup
 
 log = structlog.get_logger(__name__)
@@ -101,10 +110,18 @@ class BackupUploader:
             structs.replace(self._task, chain=chain, send=[piece.name])
         ):
             pass
+        self._task = structs.replace(self._task, previous=f"{chain}/{piece.name}")
 
-    async def prune_and_list(self, remove: Sequence[str] = ()) -> list[Chain]:
-        """Delete the backup chains named in `remove`, and return those that remain in storage."""
-        task = structs.replace(self._task, remove=list(remove), is_asking=True)
+    def resume(self, chain: Chain, recorded: BackupProgress, tail: Tail) -> BackupProgress | None:
+        """Return the progress at a chain's end if it can be continued, and require that end."""
+        if resumed := chain.resume(recorded, tail):
+            end = RestorePlan.up_to([chain]).end
+            self._task = structs.replace(self._task, previous=f"{chain.name}/{end.name}")
+        return resumed
+
+    async def prune_and_list(self, remove: Sequence[str] = (), only: str = "") -> list[Chain]:
+        """Delete the chains named in `remove`, and return the others, or `only` one of them."""
+        task = structs.replace(self._task, chain=only, remove=list(remove), is_asking=True)
         files = [file async for batch in self._worker.request(task) for file in batch]
         return chains_of((file.name, file.size) for file in files)
 
@@ -151,8 +168,8 @@ class BackupWriter:
         self._clock = clock
         self._copy_state = copy_state
         self._modules = modules
-        self._sent: dict[str, tuple[str, set[str]]] = {}
-        """For each backup, its latest chain and the plugin modules that the chain contains."""
+        self._damaged: set[tuple[str, str]] = set()
+        """The backups and chains that failed a test restore, and are not continued."""
         self._folder = folder
         self._locations = LocationResolver(node, egress, allowed)
         self._backup_versions: dict[str, tuple[int, int]] = {}
@@ -239,46 +256,89 @@ class BackupWriter:
         folder, cluster = self._folder / backup.name, self._membership()
         own_files = filter(None, [archived.chain])
         claimant = Claimant.of(cluster, self._data_dir, backup, own_files)
+        url = f"{location.endpoint}/{spec.place}"
+        found = await asyncio.to_thread(
+            describe_location, location, url, self._node, self._data_dir
+        )
+        may_be_per_node = not location.is_bucket and len(cluster.voters) > 1
+        is_new = may_be_empty(backup, archived, found, may_be_per_node=may_be_per_node)
+        task = TransferTask(place=location, claimant=claimant, may_be_empty=is_new)
         await asyncio.to_thread(_recreate_directory, folder)
         async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
-            carrier = BackupUploader(
-                worker, TransferTask(place=location, claimant=claimant), folder
-            )
-            if not wants_state and (
-                advanced := await self._copy_changes(carrier, backup, archived)
-            ):
-                return structs.replace(advanced, fault="")
-            chains, now = await carrier.prune_and_list(), self._clock.now_us()
-            archived = await self._continue_chain(carrier, backup, chains, archived)
-            if cluster.log_id:
-                identity = msgspec.json.encode(cluster)
-                await carrier.send(archived.chain, Identity(cluster.log_id), identity)
-            index = await self._copy_state(folder / STATE)
-            point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
-            await self._copy_modules(carrier, backup.name, archived.chain)
-            advanced = await self._copy_log(carrier, archived, point) if archived.through else None
-            archived = advanced or structs.replace(archived, through=index, through_us=point.at_us)
-            await self._copy_history(carrier, archived, point)
-            (folder / STATE).rename(folder / point.name)
-            await carrier.send(archived.chain, point)
-            old_us = now - parse_duration(spec.keep)
-            chains = [chain for chain in chains if chain.name != archived.chain]
-            expired = [chain.name for chain in chains if chain.last_us < old_us]
-            chains = await carrier.prune_and_list(remove=expired)
-        async with WorkerProcess(TRY_OUT, BackupFile, folder, nice=NICE) as worker:
-            async for _ in worker.request(
-                VerifyTask(place=location, chain=archived.chain, point=index)
-            ):
-                pass
+            carrier = BackupUploader(worker, task, folder)
+            advanced = None if wants_state else await self._write_increment(carrier, archived)
+            written = advanced or await self._write_snapshot(carrier, backup, archived)
+            is_test_due = not spec.daily_at and self._clock.now_us() - written.checked_us >= DAY_US
+            if is_test_due or not advanced:
+                await self._test_restore(backup, location, written.chain)
+                written = await self._prune(carrier, spec, written)
+        is_recorded = rules_at(self._store.view.level()).records_backup_locations
+        used = with_earlier_writers(found, archived) if is_recorded else UNSET
+        return structs.replace(written, location=used, fault="")
+
+    async def _write_increment(
+        self, carrier: BackupUploader, recorded: BackupProgress
+    ) -> BackupProgress | None:
+        """Add the latest changes to the current chain. Return None if it needs a snapshot."""
+        for chain in await carrier.prune_and_list(only=recorded.chain):
+            if resumed := carrier.resume(chain, recorded, self._tail):
+                return await self._copy_changes(carrier, chain, resumed)
+        log.warning("backup chain is incomplete; starting a new one", chain=recorded.chain)
+        return None
+
+    async def _write_snapshot(
+        self, carrier: BackupUploader, backup: Resource, recorded: BackupProgress
+    ) -> BackupProgress:
+        folder, cluster = self._folder / backup.name, self._membership()
+        chains = await carrier.prune_and_list()
+        chain, archived = await self._continue_chain(carrier, backup, chains, recorded)
+        if cluster.log_id:
+            await carrier.send(chain.name, Identity(cluster.log_id), msgspec.json.encode(cluster))
+        index = await self._copy_state(folder / STATE)
+        point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
+        await self._copy_modules(carrier, chain)
+        if archived.through:
+            await self._copy_log(carrier, archived, point)
+        await self._copy_history(carrier, archived, point)
+        (folder / STATE).rename(folder / point.name)
+        await carrier.send(chain.name, point)
+        return structs.replace(archived, point=index, point_us=point.at_us, rows=index)
+
+    async def _test_restore(self, backup: Resource, location: StorageLocation, chain: str) -> None:
+        try:
+            async with WorkerProcess(
+                TRY_OUT, BackupFile, self._folder / backup.name, nice=NICE
+            ) as worker:
+                async for _ in worker.request(VerifyTask(place=location, chain=chain)):
+                    pass
+        except InvalidDocument as error:
+            if error.problems[0].field != DAMAGED:
+                raise
+            self._damaged.add((backup.name, chain))
+            raise CorruptData(
+                f"the test restore failed: {error.problems[0].reason}; check the storage. "
+                "A new full backup starts within a minute"
+            ) from error
+
+    async def _prune(
+        self, carrier: BackupUploader, spec: BackupSpec, verified: BackupProgress
+    ) -> BackupProgress:
+        """Delete expired chains, and return the progress that the remaining files prove."""
+        old_us = self._clock.now_us() - parse_duration(spec.keep)
+        chains = await carrier.prune_and_list()
+        if expired := {chain.name for chain in chains if chain.last_us < old_us} - {verified.chain}:
+            chains = await carrier.prune_and_list(remove=sorted(expired))
+        end = RestorePlan.up_to([chain for chain in chains if chain.name == verified.chain]).end
+        restorable = (
+            state.at_us for chain in chains for state in chain.states[:1] if chain.plan(state.at_us)
+        )
         return structs.replace(
-            archived,
-            since_us=next(chain.states[0].at_us for chain in chains if chain.states),
-            point=index,
-            point_us=point.at_us,
-            rows=index,
+            verified,
+            since_us=next(restorable, verified.point_us),
+            through=end.upto,
+            through_us=end.at_us,
             size=sum(chain.size for chain in chains),
             checked_us=self._clock.now_us(),
-            fault="",
         )
 
     async def _continue_chain(
@@ -287,24 +347,28 @@ class BackupWriter:
         backup: Resource,
         chains: Sequence[Chain],
         recorded: BackupProgress,
-    ) -> BackupProgress:
+    ) -> tuple[Chain, BackupProgress]:
         """Bring this cluster's chain up to date, and return where the next snapshot belongs."""
         cluster, now = self._membership(), self._clock.now_us()
         own_logs = (cluster.log_id,) if cluster.restored_us else (cluster.log_id, "")
         for chain in reversed(chains):
-            if chain.log_id in own_logs and (resumed := chain.resume(recorded, self._tail)):
-                if advanced := await self._copy_changes(carrier, backup, resumed):
+            if chain.log_id not in own_logs or not chain.states:
+                continue
+            if (backup.name, chain.name) in self._damaged or not chain.plan():
+                break
+            if resumed := carrier.resume(chain, recorded, self._tail):
+                if advanced := await self._copy_changes(carrier, chain, resumed):
                     await self._record(backup, advanced)
                 if now - chain.begun_us < CHAIN_AGE_MAX_US:
-                    return advanced or resumed
+                    return chain, advanced or resumed
                 break
         begun_us = max([now, *(chain.begun_us + SECOND_US for chain in chains)])
-        return BackupProgress(chain=chain_name(begun_us))
+        return Chain(chain_name(begun_us)), BackupProgress(chain=chain_name(begun_us))
 
     async def _copy_changes(
-        self, carrier: BackupUploader, backup: Resource, archived: BackupProgress
+        self, carrier: BackupUploader, chain: Chain, archived: BackupProgress
     ) -> BackupProgress | None:
-        await self._copy_modules(carrier, backup.name, archived.chain)
+        await self._copy_modules(carrier, chain)
         return await self._copy_log(carrier, archived)
 
     async def _copy_log(
@@ -323,27 +387,15 @@ class BackupWriter:
         await carrier.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
         return structs.replace(archived, through=upto, through_us=at_us)
 
-    async def _copy_modules(self, carrier: BackupUploader, backup: str, chain: str) -> None:
+    async def _copy_modules(self, carrier: BackupUploader, chain: Chain) -> None:
         """Upload the plugin modules that a backup lacks, before the files that refer to them."""
         named = modules_of(self._store.view.resources(PLUGIN))
-        if not named or not chain:
-            return
-        cached_chain, sent = self._sent.get(backup, ("", set()))
-        if cached_chain != chain:
-            sent = set().union(
-                *(
-                    stored.modules
-                    for stored in await carrier.prune_and_list()
-                    if stored.name == chain
-                )
-            )
-            self._sent[backup] = chain, sent
-        for digest in sorted(named - sent):
+        for digest in sorted(named - chain.modules):
             data = await asyncio.to_thread(self._modules.read, digest)
             if data is None:
                 raise NotReady(f"plugin module {digest[:12]} has not reached this node yet")
-            await carrier.send(chain, Module(digest), data)
-            sent.add(digest)
+            await carrier.send(chain.name, Module(digest), data)
+            chain.modules.add(digest)
 
     async def _copy_history(
         self, carrier: BackupUploader, archived: BackupProgress, point: Piece

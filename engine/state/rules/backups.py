@@ -1,14 +1,26 @@
-"""State machine rules for the progress of backups."""
+"""State machine rules for the progress of backups, and for restores."""
 
 from __future__ import annotations
 
 from msgspec import structs
 
+from engine.core.ranges import merge_spans
 from engine.model.backup_progress import BackupProgress
 from engine.model.resource import BACKUP, key_of
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
 from engine.state.messages import Accepted, Rejected
-from engine.state.messages.backups import AskBackup, BackupNoted, NoteBackup
+from engine.state.messages.backups import (
+    RAN_BEFORE_RESTORE,
+    AskBackup,
+    BackupNoted,
+    LaterRunsSkipped,
+    NoteBackup,
+    SkipLaterRuns,
+)
+from engine.state.messages.events import BatchLeft
 from engine.state.rules.cluster import reject_stale_epoch
+from engine.state.rules.endings import stop_now, supersede
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -41,3 +53,32 @@ def ask(state: State, command: AskBackup, context: Context) -> Decision:
 def noted(state: State, event: BackupNoted) -> None:
     """Store a backup's new status."""
     state.backups[event.backup] = event.archived
+
+
+@decides(SkipLaterRuns)
+def skip_later_runs(state: State, command: SkipLaterRuns, context: Context) -> Decision:
+    """Cancel and skip what already ran. A success would start the job's triggers a second time."""
+    for run_id in reversed(command.runs):  # workflows before their steps
+        if run_id in state.batches.waiting:
+            yield BatchLeft(id=run_id)
+        if run := state.executions.get(run_id):
+            yield from stop_now(state, run, RAN_BEFORE_RESTORE, context)
+    for skip in command.skips:
+        yield from supersede(state, skip)
+    yield LaterRunsSkipped(ran=command.ran, unsuccessful=command.unsuccessful)
+    return Accepted()
+
+
+@evolves(LaterRunsSkipped)
+def later_runs_skipped(state: State, event: LaterRunsSkipped) -> None:
+    """Exclude fire times from their schedules, and let dependents see the skipped successes."""
+    for job_id, spans in event.ran.items():
+        state.ran[job_id] = merge_spans([*state.ran.get(job_id, ()), *spans])
+    for job_id in state.work.timelines:
+        for work in state.work.timeline_of(job_id):
+            if work.decided_index == state.applied_index and not any(
+                work.fire_us <= at <= work.last_us for at in event.unsuccessful.get(job_id, ())
+            ):
+                state.work.records[work.key] = structs.replace(
+                    work, status=Status.SUCCESS, outcome=Outcome.SUCCEEDED
+                )

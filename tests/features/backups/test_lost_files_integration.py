@@ -1,0 +1,93 @@
+"""Tests that a backup is judged by the files at its location."""
+
+import shutil
+
+import pytest
+
+from app.features.backups.messages import StorageLocation
+from app.features.backups.metrics import backup_alarms
+from app.features.backups.restore import restore
+from app.features.backups.storage import Storage
+from engine.raft.membership import Membership
+from tests.features.backups.test_continuous_integration import (
+    BackupHarness,
+    jobs_of,
+    node_with_backup,
+)
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def share(tmp_path):
+    return tmp_path / "share"
+
+
+@pytest.fixture
+async def node(tmp_path, share, monkeypatch):
+    for name in ("INCREMENT_INTERVAL_US", "RETRY_DELAY_US"):
+        monkeypatch.setattr(f"app.features.backups.writer.{name}", -(10**9))
+    async with node_with_backup(tmp_path, place=str(share)) as node:
+        node.raft.membership = Membership(version=1, cluster_id="original", log_id="log")
+        assert (await node.look())["state"] == "kept"
+        await node.add("first")
+        yield node
+
+
+async def check_recovery(node, share):
+    await node.add("second")
+    status = await node.look()
+    assert (status["state"], status["error"]) == ("kept", "")
+    restore(Storage(StorageLocation(path=str(share)), share.parent), share.parent / "restored")
+    assert jobs_of(share.parent / "restored") == {"first", "second"}
+    return status
+
+
+async def test_a_backup_fails_until_its_share_is_mounted_again(node, share, tmp_path):
+    before = await node.look()
+    share.rename(tmp_path / "away")
+    assert (await node.look())["state"] == "failing"
+    share.mkdir()
+    edit = {"name": "night", "place": str(share), "keep": "7d"}
+    assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
+    restarted = BackupHarness(node.door, node.client, tmp_path / "restarted")
+    status = await restarted.now()
+    assert (status["state"], status["through"]) == ("failing", before["through"])
+    assert "mount it again" in next(backup_alarms(node.door.store.view, 0, 0)).message
+    share.rmdir()
+    (tmp_path / "away").rename(share)
+    assert (await check_recovery(restarted, share))["checked_at"] > before["checked_at"]
+
+
+async def test_an_emptied_location_is_used_after_a_take_over(node, share):
+    shutil.rmtree(share)
+    assert (await node.look())["error"].endswith("take-over night")
+    assert (await node.client.post("/api/v1/backups/night/-/take-over", json={})).is_success
+    await check_recovery(node, share)
+
+
+async def test_a_backup_can_move_to_a_new_directory(node, tmp_path):
+    edit = {"name": "night", "place": str(tmp_path / "new")}
+    assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
+    await check_recovery(node, tmp_path / "new")
+
+
+@pytest.mark.parametrize("pattern", ["*/log-*", "*/rows-*", "*/state-*", "owner.json"])
+async def test_a_deleted_file_is_made_up_for(node, share, pattern):
+    await node.look()
+    await node.look()
+    min(share.glob(pattern)).unlink()
+    await check_recovery(node, share)
+
+
+async def test_the_daily_test_restore_finds_damage_in_old_files(node, share, monkeypatch):
+    before = await node.now()
+    monkeypatch.setattr("app.features.backups.writer.DAY_US", 0)
+    min(share.glob("*/rows-*")).write_bytes(b"damaged")
+    status = await node.look()
+    assert status["error"].startswith("the test restore failed")
+    assert status["checked_at"] == before["checked_at"]
+    await check_recovery(node, share)
+    assert (
+        'verified_timestamp_seconds{backup="night"} 1.' in (await node.client.get("/metrics")).text
+    )
