@@ -139,7 +139,7 @@ class Claim:
 
     @cached_property
     def prediction(self) -> Prediction:
-        """What it saves if the affected runs do as well as the others."""
+        """The saving if the affected runs do as well as the others."""
         runs, saved = self.history.runs.only(self.affected), np.zeros((3, 3))
         for effect in self.effects:
             values = np.array([effect.value, effect.low, effect.high])

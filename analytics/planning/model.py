@@ -16,7 +16,7 @@ from analytics.planning.problem import Floats, Problem, Slots, Task
 from analytics.planning.replay import DAY, awaited_runs
 
 MOVES_COST: Final = 0.1
-"""What moving all jobs costs, as a share of an average job's load."""
+"""The cost of moving all jobs, as a share of an average job's load."""
 SEMAPHORE: Final = "the semaphore "
 
 

@@ -1,4 +1,4 @@
-"""What the planner is told about the jobs, and what it returns. Times are in slots."""
+"""The planner's input and result. Times are in slots."""
 
 from __future__ import annotations
 

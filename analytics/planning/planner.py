@@ -18,7 +18,7 @@ from analytics.planning.replay import DAY, replay
 from analytics.planning.solver import solve
 
 SLOW_QUANTILES: Final = (0.9, 0.95, 1.0)
-"""What counts as a slow run. The next is tried while the replay breaks a limit or a deadline."""
+"""Definitions of a slow run. The next is tried while the replay breaks a limit or a deadline."""
 GAIN_MIN: Final = 0.1
 
 

@@ -26,7 +26,7 @@ def main() -> None:
     Thread(target=exit_when_node_ends, daemon=True).start()
     name, folder, nice = sys.argv[1:]
     output = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
-    with Path(os.devnull).open("wb") as nowhere:  # HiGHS, for one, prints even if it is told not to
+    with Path(os.devnull).open("wb") as nowhere:  # HiGHS, for one, prints even with its output off
         os.dup2(nowhere.fileno(), sys.stdout.fileno())
     try:
         gc.disable()  # imported objects live as long as the process, so collecting only costs time

@@ -35,7 +35,7 @@ def alert_channels_card(
         rotas = console.client.rotas.list()
     except ApiError:  # older nodes do not support alert rules
         return None
-    with card("Alerts", "who is notified of failed or missed runs", key="telling"):
+    with card("Alerts", "who is notified of failed or missed runs", key="job_alerts"):
         if not channels:
             st.caption("There are no notification channels yet, so no alerts are sent.")
             new_resource_button(console, "channel", "New channel", channel_form)

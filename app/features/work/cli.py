@@ -13,7 +13,7 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
-from app.cli.session import connected
+from app.cli.session import confirm, connected
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ def repair(
         else:
             typer.echo("\n".join(_plan_lines(data)), err=output is not Output.TABLE)
             if not yes:
-                _confirm("Mark this work as done?" if mark_done else "Start this repair?")
+                confirm("Mark this work as done?" if mark_done else "Start this repair?", yes=False)
                 request["plan"] = data["plan"]
             data = client.repairs.start(request)
             typer.echo(
@@ -131,14 +131,6 @@ def _mention_older_work(
     )["work"]
     if older:
         typer.echo(f"Older work is outstanding too; add --since {older[-1]['date']}", err=True)
-
-
-def _confirm(question: str) -> None:
-    try:
-        typer.confirm(question, abort=True, err=True)
-    except typer.Abort:
-        typer.echo("\nNothing was started. To start without this question, pass --yes.", err=True)
-        raise typer.Exit(1) from None
 
 
 def _plan_lines(plan: types.RepairDetail) -> list[str]:
