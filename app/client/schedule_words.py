@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+EXPRESSION: Final = re.compile(r"\s*([@*]|\w+[=(]|[\d,/-]+ .*\*|[\d\s,/-]*$|([-\d*/,H()]+ +){2})")
+"""Matches text that is meant as an expression, even if it is not a valid one."""
 _HALF_OF_DAY: Final = re.compile(
     r"(?i)[\d ][ap]\.?m\b|morning|afternoon|evening|night|\d (to|until) \d|\d ?- ?\d|between"
 )

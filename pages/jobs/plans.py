@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import pandas as pd
@@ -54,7 +55,9 @@ def show_times(plan: types.JobPlan, zone: str) -> None:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")
 
 
-def confirm_plan(console: Console, plan: types.JobPlan) -> None:
+def confirm_plan(
+    console: Console, plan: types.JobPlan, on_saved: Callable[[], None] = lambda: None
+) -> None:
     """Show a planned job change with its fire times, and the button that applies it."""
     show_plan(plan)
     show_times(plan, console.zone)
@@ -67,4 +70,5 @@ def confirm_plan(console: Console, plan: types.JobPlan) -> None:
             "Job saved",
         )
         if done is not None:
+            on_saved()
             console.go("job", id=done["id"])

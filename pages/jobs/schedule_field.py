@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any, Final
 
 import streamlit as st
 
-from app.client.schedule_words import on_24_hour_clock
+from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -19,11 +18,10 @@ from app.sdk.chronos_client.course import data_of
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_timing
 from pages.jobs.job_timing import TIMING
+from pages.jobs.plans import confirm_plan
 
 _EXAMPLE: Final = "every weekday at 7:30"
 _PARSED_KEY: Final = "_parsed_schedule"
-_EXPRESSION: Final = re.compile(r"\s*([@*]|\w+[=(]|[\d,/-]+ .*\*|[\d\s,/-]*$)")
-"""Matches text that is meant as an expression, even if it is not a valid one."""
 
 
 def is_in_words(timing: Mapping[str, Any]) -> bool:
@@ -31,7 +29,7 @@ def is_in_words(timing: Mapping[str, Any]) -> bool:
     try:
         parse_timing({name: timing[name] for name in ("schedule", "dialect")}, "")
     except InvalidDocument:
-        return not _EXPRESSION.match(timing["schedule"])
+        return not EXPRESSION.match(timing["schedule"])
     return False
 
 
@@ -51,7 +49,8 @@ def schedule_field(
         **field,
         placeholder=f"{_EXAMPLE}, or 30 7 * * 1-5",
         help="Plain English, a cron expression, @daily, @every 90s or @at 2027-01-01T09:00:00Z. "
-        "Separate several cron expressions with semicolons.",
+        "Separate several cron expressions with semicolons. To change another job, leave Name "
+        "empty and write, for example: move nightly-backup to 7am.",
     )
     typed = {"schedule": text}
     if not is_in_words({**values, **typed}):
@@ -67,6 +66,13 @@ def schedule_field(
         return typed, {}
     for note in parsed.get("notes", ()):
         st.caption(plain(note))
+    if parsed["provider"] != "grammar":
+        st.warning(f"Interpreted by the language model {plain(parsed['provider'])}. Check it.")
+    if (plan := parsed.get("plan")) and plan["job_id"] and not values["name"]:
+        effect = "This would change:" if plan["differences"] else "Nothing would change."
+        st.markdown(f"**{plain(plan['job'])}** already exists. {effect}")
+        confirm_plan(console, plan, on_saved=draft.discard)
+        return typed, {}
     fields, partial = parsed["draft"], parsed.get("partial")
     if partial and partial["schedule"]:
         fields = fields | {name: partial[name] for name in ("schedule", "timezone")}
@@ -84,9 +90,7 @@ def schedule_field(
         return typed, {}
     else:
         st.markdown(f"Understood as **{plain(parsed['preview']['words'])}** `{parsed['schedule']}`")
-        if parsed["provider"] != "grammar":
-            st.warning(f"Interpreted by the language model {plain(parsed['provider'])}. Check it.")
-        elif fields.keys() <= {*TIMING}:
+        if parsed["provider"] == "grammar" and fields.keys() <= {*TIMING}:
             return {"dialect": "debian", **fields}, {}
     fields = {name: value for name, value in fields.items() if name != "name" or not values[name]}
     if has_error(draft, "schedule"):

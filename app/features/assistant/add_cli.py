@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 from typing import Annotated, Any
 
@@ -12,7 +11,7 @@ from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
-from app.client.schedule_words import on_24_hour_clock
+from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.config.environment import timezone_variable
 from app.config.machine import machine_timezone
 from app.features.assistant.parsing import UnclearPhrase
@@ -96,7 +95,7 @@ def add(
 
 def _timing(text: str, zone: str) -> dict[str, str]:
     """Return the job fields for a schedule in words. The node checks a cron expression."""
-    if re.match(r"@|[-\d*/,H()]+ +[-\d*/,H()]+ ", text):
+    if EXPRESSION.match(text):
         return {"schedule": text, "timezone": zone}
     try:
         parsed = parse_schedule_phrase(on_24_hour_clock(text), zone, SystemClock().now_us())

@@ -73,6 +73,15 @@ def test_ambiguity_is_resolved_with_a_button(module_pages: Pages) -> None:
     assert "0 9 * * TUE#2" in markdown(at)
 
 
+def test_sentence_about_an_existing_job_shows_a_plan_first(module_pages: Pages) -> None:
+    job_id = create_job(module_pages, "nightly-backup")
+    at = describe_job(module_pages, "move nightly-backup to 7am")
+    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 6 * * *"
+    press(at, "Update job")
+    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 7 * * *"
+    assert module_pages.went == [("job", {"id": job_id})]
+
+
 def test_a_models_reading_is_confirmed_and_checked_against_policies(module_pages: Pages) -> None:
     rule = {
         "name": "not-at-night",
