@@ -10,6 +10,7 @@ from engine.core.errors import Problem
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.machine import Machine
+from engine.model.repository_sync import SyncedResource
 from engine.model.resource import Resource
 from engine.model.targets import is_login
 from engine.state.view import View
@@ -58,16 +59,19 @@ def job_warnings(view: View, spec: JobSpec, node: Machine | None) -> Iterator[tu
         yield "mail_output", f"output is not mailed until there is an email channel: {command}"
 
 
-def surprising_omissions(
+def surprising_fields(
     document: Mapping[str, Any], spec: JobSpec, stored: Job | None
 ) -> Iterator[Problem]:
-    """Yield a warning for each field whose absence may not mean what the user expects."""
+    """Yield a warning for each field that is ignored, or whose absence may surprise the user."""
     if stored is None:
         if spec.protocol == "command" and {"timeout", "command"}.isdisjoint(document):
             reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
             hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
             yield Problem("timeout", reason, hint)
         return
+    if document.get("schedule_seed") not in (None, "", spec.schedule_seed or stored.id):
+        reason = "schedule_seed is ignored, because an existing job keeps its fire times"
+        yield Problem("schedule_seed", reason, "remove it, or delete the job and create it again")
     if not (stored.enabled or "enabled" in document or SHORT_FIELDS.isdisjoint(document)):
         yield Problem("enabled", "the job stays disabled", "write enabled: true to change that")
     for name in ("as_cron", "mail_output"):
@@ -77,15 +81,17 @@ def surprising_omissions(
 
 def repository_of(view: View, job: Job) -> Resource | None:
     """Return the Git repository that manages a job, if any."""
-    key = f"job/{job.namespace}/{job.name}"
-    repositories = view.resources("repository")
-    return next((each for each in repositories if key in view.sync_state(each.name).things), None)
+    return next((each for each in view.resources("repository") if _synced(view, each, job)), None)
+
+
+def _synced(view: View, repository: Resource, job: Job) -> SyncedResource | None:
+    return view.sync_state(repository.name).things.get(f"job/{job.namespace}/{job.name}")
 
 
 def why_git_reverts(view: View, job: Job, *, enabled: bool, is_edited: bool = False) -> str:
     """Return why a sync would undo enabling, disabling or editing a job, or ""."""
     for repository in view.resources("repository"):
-        record = view.sync_state(repository.name).things.get(f"job/{job.namespace}/{job.name}")
+        record = _synced(view, repository, job)
         heals = (
             repository.body.get("enabled", True) and repository.body.get("drift", "heal") == "heal"
         )

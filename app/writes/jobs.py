@@ -11,7 +11,7 @@ from msgspec import structs
 
 from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
-from app.writes.job_checks import job_warnings, repository_of, surprising_omissions, why_git_reverts
+from app.writes.job_checks import job_warnings, surprising_fields, why_git_reverts
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
@@ -255,10 +255,6 @@ class Jobs:
             self._fires.warn_if_passed(job.spec)
             self._warn_about_machine(job.spec)
         if enabled != job.enabled and (reason := why_git_reverts(self._view, job, enabled=enabled)):
-            repository = repository_of(self._view, job)
-            is_syncing = repository and not self._view.sync_state(repository.name).fault
-            if job.spec.as_cron and is_syncing:  # cron may be switched along with it
-                raise Refused("CONFLICT", reason)
             add_warning("job", (job.namespace, job.name), "enabled", reason)
 
         def switch() -> EnableJob | DisableJob:
@@ -343,7 +339,7 @@ class Jobs:
             spec = structs.replace(spec, schedule_seed="")
         if spec.as_cron or spec.mail_output:
             self._warn_about_machine(spec)
-        for problem in surprising_omissions(document, spec, stored):
+        for problem in surprising_fields(document, spec, stored):
             warn(spec, problem)
         if spec.has_expressions:
             check_upstream_names(spec)

@@ -17,6 +17,7 @@ class Machine(Struct, frozen=True, kw_only=True):
         users: those whom commands may run as, the worker's own first. `*` stands for all.
         boot_id: differs after each boot. It is empty if the operating system has none.
         previous_boot_id: the `boot_id` with which the worker last registered.
+        limits_all: the operator has set the worker's slots, so they also limit `as_cron` jobs.
     """
 
     users: tuple[str, ...] = ()
@@ -25,6 +26,7 @@ class Machine(Struct, frozen=True, kw_only=True):
     booted_us: Annotated[Instant, Meta(ge=0, le=1 << 55)] = 0
     boot_id: str = ""
     previous_boot_id: str = ""
+    limits_all: bool = False
 
     def refusal(self, options: Mapping[str, Any]) -> str:
         """Return why the machine would not run a command with these options, or ""."""

@@ -2,6 +2,7 @@
 
 Other jobs treat workers as a pool, and wait until one has a free slot. Such a job needs no slot,
 follows its `missed_run_policy` while its machine is away, and has that machine's `@reboot`.
+These are defaults, which a worker's own limit and a job's `max_wait` replace.
 """
 
 from __future__ import annotations
@@ -14,7 +15,9 @@ from msgspec import structs
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job, MissedRunPolicy
+from engine.model.kinds.scaler import ScalerSpec
 from engine.model.machine import Machine
+from engine.model.resource import SCALER
 from engine.model.runs.execution import Execution, Trigger
 from engine.state.state import State
 from engine.state.worker_registry import Worker
@@ -23,7 +26,7 @@ from engine.timing.parse import is_reboot
 RESTART_US: Final = 10 * SECOND_US
 """How long a fire time waits for an absent worker in any case, so that a restart loses no run."""
 COPIES_MAX: Final = 50
-"""How many runs of one job may hang on a machine before its fire times are missed."""
+"""How many runs of one job may hang on a worker whose operator has set no limit."""
 
 
 def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
@@ -31,25 +34,50 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
     spec, policy = job.spec, job.spec.missed_run_policy
     if run.trigger is not Trigger.SCHEDULE or run.started_us or is_reboot(spec.schedule):
         return ""
-    runs = [state.executions[key] for key in state.open_by_job[job.id]]
-    if sum(other.lease is not None for other in runs) >= COPIES_MAX:
-        return f"missed: {COPIES_MAX} earlier runs are still running"
-    if any(
-        worker.since_us <= run.due_us and not worker.is_silent(at) and worker.serves(spec)
+    workers = [
+        worker
         for worker in state.workers.known.values()
-    ):
+        if not worker.is_silent(at) and worker.serves(spec)
+    ]
+    if copies := _copies_at_limit(state, job, workers):
+        return f"missed: {copies} earlier runs are still running"
+    if any(worker.since_us <= run.due_us for worker in workers):
+        return ""
+    if job.max_wait_us and autoscalers_of(state, job):  # they count the runs that wait
         return ""
     limit_us = job.max_wait_us or (
         RESTART_US if policy is MissedRunPolicy.IGNORE else spec.catch_up_us
     )
     is_superseded = policy is not MissedRunPolicy.EXECUTE_ALL and any(
         other.trigger is Trigger.SCHEDULE and other.scheduled_us > run.scheduled_us
-        for other in runs
+        for other in (state.executions[key] for key in state.open_by_job[job.id])
     )
     is_late = limit_us and at - run.due_us > limit_us and not _spans_restart(state, job, run, at)
     if is_superseded or is_late:
         return f"missed: its machine was away (missed_run_policy {policy})"
     return ""
+
+
+def _copies_at_limit(state: State, job: Job, workers: list[Worker]) -> int:
+    """Return how many of a job's runs are running if its workers may have no more, or else 0.
+
+    If slots limit all of the workers, as in earlier releases, further runs wait instead.
+    """
+    slots = [each.places for each in workers if not each.machine or each.machine.limits_all]
+    if not (unlimited := len(workers) - len(slots)):
+        return 0
+    copies = sum(state.executions[key].lease is not None for key in state.open_by_job[job.id])
+    return copies if copies >= sum(slots) + unlimited * COPIES_MAX else 0
+
+
+def autoscalers_of(state: State, job: Job) -> list[ScalerSpec]:
+    """Return the autoscalers that may start workers for a job."""
+    return [
+        scaler
+        for resource in state.resources.copy().values()
+        if resource.kind == SCALER
+        and (scaler := ScalerSpec.model_construct(**resource.body)).covers(job, resource.namespace)
+    ]
 
 
 def _spans_restart(state: State, job: Job, run: Execution, at: Instant) -> bool:

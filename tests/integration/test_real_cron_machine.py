@@ -86,7 +86,9 @@ def test_a_worker_runs_and_mails_what_cron_does(machine):
             "/api/v1/channels",
             json={"name": "mail", "address": address, "reports_only": True},
         )
-        imported = machine.chronosctl(node, "import", "crontab", "--machine", "/", "--host", "web1")
+        imported = machine.chronosctl(
+            node, "import", "crontab", "--machine", "/", "--host", "web1", "--as-cron"
+        )
         assert imported.returncode == 0, imported.stderr
         listed = node.request("GET", "/api/v1/jobs")["jobs"]
         (at_boot,) = (job["id"] for job in listed if job["schedule"] == "@reboot")

@@ -151,7 +151,10 @@ def crontab_options(
         bool, Query(description="For crontabs: read folders as cronie does.")
     ] = False,
     upgrade: Annotated[
-        bool, Query(description="For crontabs: give existing jobs `as_cron` and `mail_output` too.")
+        bool,
+        Query(
+            description="For crontabs: give all jobs `as_cron`, `mail_output` and no `max_wait`."
+        ),
     ] = False,
 ) -> CrontabOptions:
     """Read the options that apply only to crontabs from the query parameters."""

@@ -84,7 +84,8 @@ def adopt(
         _check(preview, include_ignored=include_ignored)
         check_clock(client)
         running = _enabled_jobs(client, host) | _earlier_imports(client, host, preview)
-    stray = sorted(running - {row["job"] for row in preview.rows})
+        stray = sorted(running - {row["job"] for row in preview.rows})
+        _check_can_disable(client, stray if removed == "disable" else [])
     if stray and not removed:
         refuse(
             f"these enabled jobs have no line any more, or were imported differently: "
@@ -151,6 +152,7 @@ def restore(
             refuse(f"no job came from the crontabs of {host}; name this machine with --host")
         check_clock(client)
         jobs = _jobs_with_lines(client, root, host)
+        _check_can_disable(client, jobs)
         write("\n".join([*jobs, f"{counted(len(jobs), 'job')} of {host} to disable"]))
         print_notice("cron runs its own files, without the changes that were made in Chronos")
         if dry_run:
@@ -218,6 +220,20 @@ def _tags(host: str) -> list[str]:
 def _enabled_jobs(client: ApiClient, host: str) -> set[str]:
     jobs = client.jobs.list(tag=_tags(host), enabled=True)
     return {f"{job['namespace']}/{job['name']}" for job in jobs}
+
+
+def _check_can_disable(client: ApiClient, names: list[str]) -> None:
+    """Exit if a Git sync would enable one of these jobs again, so that its line would run twice."""
+    if reverted := [
+        name
+        for namespace in sorted({name.partition("/")[0] for name in names})
+        for job in client.jobs.list(namespace=namespace, tag=["source:crontab"], compact=True)
+        if (name := f"{namespace}/{job['name']}") in names and job["is_enabled_by_git"]
+    ]:
+        refuse(
+            f"nothing was switched: Git would enable {', '.join(reverted)} again; remove the "
+            "field enabled from the documents, or disable the repository"
+        )
 
 
 def _check(result: CrontabResult, *, include_ignored: bool) -> None:

@@ -11,7 +11,7 @@ import typer
 from app.cli.files import encoding
 from app.cli.output import Output, OutputOption
 from app.cli.session import REFUSED as EXIT_REFUSED
-from app.cli.session import connected, manual_hint, print_notice
+from app.cli.session import connected, manual_hint, print_notice, print_warning
 from app.client.api import ApiClient
 from app.config.machine import machine_timezone
 from app.features.imports.calls import ssh_users
@@ -135,6 +135,10 @@ def crontab(
     cronie: Annotated[
         bool, typer.Option("--cronie", help="Also read the files that only cronie runs.")
     ] = False,
+    as_cron: Annotated[
+        bool,
+        typer.Option("--as-cron", help="Skip the runs of an absent worker, also in existing jobs."),
+    ] = False,
 ) -> None:
     """Import crontabs, creating one job for each line.
 
@@ -154,9 +158,11 @@ def crontab(
         root = file if machine else Path("/")
         zone = machine_timezone(root) if runs_commands or machine else timezone
         if not (zone or given("timezone", timezone)):
-            raise _usage_error("--timezone", "cannot be read from etc/localtime", "name the zone")
+            print_warning("etc/localtime has no known time zone; name it with --timezone")
+            zone = "UTC"
         settings = CrontabOptions(
             cronie=cronie,
+            upgrade=as_cron,
             kind=None if system is None else "system" if system else "user",
             direct=direct,
             url_template=url_template,

@@ -10,7 +10,7 @@ from app.api.deps import job_response
 from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
 from app.features.jobs.schemas import EditedJob, EditEffect, Job, ListedJob, RecentRun
 from app.node.services import Services
-from app.writes.job_checks import repository_of
+from app.writes.job_checks import repository_of, why_git_reverts
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
 from engine.history.readable import fetch_all
@@ -50,6 +50,9 @@ def add_compact_forms(
     for job, entry in zip(jobs, listed, strict=True):
         entry["compact"] = compact_document(job, services.gate.jobs.defaults)
         entry["is_in_git"] = repository_of(services.context.view, job) is not None
+        entry["is_enabled_by_git"] = bool(
+            why_git_reverts(services.context.view, job, enabled=False)
+        )
 
 
 def add_recent_runs(

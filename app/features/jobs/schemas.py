@@ -285,6 +285,8 @@ class ListedJob(Job):
     """The job's document without its default values."""
     is_in_git: NotRequired[bool]
     """With `compact`, whether a Git repository has the job's document."""
+    is_enabled_by_git: NotRequired[bool]
+    """With `compact`, whether a Git sync would enable the job again if it were disabled."""
 
 
 class Jobs(ResponseModel):

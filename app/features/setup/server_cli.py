@@ -72,6 +72,7 @@ def init(
 
 
 def join(
+    context: typer.Context,
     token: Annotated[
         str,
         typer.Argument(
@@ -146,7 +147,7 @@ def join(
     if no_start:
         _print_start_command("worker", data_dir, config)
     else:
-        worker(commands=commands, users=users, data_dir=data_dir, config=config)
+        worker(context, commands=commands, users=users, data_dir=data_dir, config=config)
 
 
 def _check_service_flags(

@@ -91,6 +91,7 @@ ConfigFile = Annotated[
 
 
 def worker(
+    context: typer.Context,
     labels: Labels = None,
     node: Nodes = None,
     name: Name = None,
@@ -125,6 +126,7 @@ def worker(
     from app.node.logs import set_up_logging
 
     set_up_logging(allowed.logging, data_dir)
+    source = context.get_parameter_source("places")
     settings = WorkerOptions(
         name=name or joined.get("name") or machine_name(),
         labels=worker_labels or {"host": machine_name()},
@@ -132,7 +134,7 @@ def worker(
         discovers_nodes=discover_nodes or (bool(joined) and not node),
         api_key=joined.get("api_key") or key,
         slots=concurrency or places,
-        limits_all=bool(concurrency) or places != CONCURRENCY,
+        limits_all=bool(concurrency) or (source is not None and source.name != "DEFAULT"),
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
         config=allowed,

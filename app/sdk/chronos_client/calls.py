@@ -1798,7 +1798,7 @@ class Imports(Asking):
             default_timezone: For crontabs: like `timezone`, but jobs from an earlier import keep
                 their zone.
             cronie: For crontabs: read folders as cronie does.
-            upgrade: For crontabs: give existing jobs `as_cron` and `mail_output` too.
+            upgrade: For crontabs: give all jobs `as_cron`, `mail_output` and no `max_wait`.
         """
         result: types.ImportReport = self._asks(
             "POST",

@@ -165,6 +165,8 @@ def order_of(request: Request) -> Order:
     if is_from_0_1_0 and options.get("run", "").startswith("#!"):
         options["run"] = " " + options["run"]  # to that release, a shebang line was a comment
     as_cron = spec.as_cron and spec.protocol == "command"
+    # With retries or its own success codes, a job has said what a failed guard means.
+    has_guards = as_cron and spec.retry_policy.max_attempts == 1 and "success_codes" not in options
     return Order(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -173,7 +175,7 @@ def order_of(request: Request) -> Order:
         name=spec.name,
         scheduled_us=execution.scheduled_us,
         timeout_us=spec.timeout_us,
-        options=with_marked_guards(options) if as_cron else options,
+        options=with_marked_guards(options) if has_guards else options,
         needs_slot=not as_cron,
         secrets=dict(request.secrets),
         sensitive=request.sensitive,

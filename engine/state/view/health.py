@@ -6,11 +6,13 @@ from collections.abc import Callable
 from typing import Final
 
 from engine.core.clock import MINUTE_US
+from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.jobs.health import Health, health_of
 from engine.model.jobs.job import Job
 from engine.model.pause import ScopeKind
 from engine.model.runs.execution import Execution
+from engine.state.machines import autoscalers_of
 from engine.state.view.schedules import ScheduleView
 
 WORKER_WAIT_US: Final = 5 * MINUTE_US
@@ -49,7 +51,11 @@ class HealthView(ScheduleView):
     def stalled_run(self, job: Job, at: Instant) -> Execution | None:
         """Return a run of the job that has waited too long for a worker, if there is one."""
         runs = self.open_executions(job.id) if self._state.workers.waiting else ()
-        return next((run for run in runs if run.wants and at - run.due_us > WORKER_WAIT_US), None)
+        late = [run for run in runs if run.wants and at - run.due_us > WORKER_WAIT_US]
+        for scaler in autoscalers_of(self._state, job) if late else ():
+            allowed_us = sum(parse_duration(text or "0s") for text in (scaler.wait, scaler.startup))
+            late = [run for run in late if at - run.due_us > allowed_us]
+        return next(iter(late), None)
 
     def _health(self, job: Job, at: Instant, *, is_paused: bool) -> Health:
         awaits_approval = job.spec.is_workflow and bool(self.pending_approvals(job))

@@ -3,13 +3,15 @@
 import threading
 
 import pytest
+from msgspec import UNSET
 
 from engine.model.machine import Machine
+from engine.model.resource import Resource
 from engine.state.machines import COPIES_MAX, follows_boots
 from engine.state.messages.workers import DismissWorker, RegisterWorker
 from engine.state.view import View
 from tests.engine.state.test_workers import claim, command, fire, join, waiting
-from tests.kit.jobs import SECOND
+from tests.kit.jobs import SECOND, new_job
 
 
 @pytest.mark.parametrize(
@@ -52,13 +54,20 @@ def test_a_full_worker_still_gets_the_jobs_of_its_machine_and_the_others_are_rep
     assert [job.name for job in view.failing_jobs(later)] == ["a"]
 
 
-def test_a_hanging_job_does_not_pile_up_without_end():
+@pytest.mark.parametrize(
+    ("machine", "more"), [(Machine(), 0), (Machine(limits_all=True), 2), (UNSET, 2)]
+)
+def test_a_hanging_job_piles_up_only_to_the_limit_of_its_worker(machine, more):
     log, epoch = waiting(command(as_cron=True))
-    join(log)
+    log.ok(
+        RegisterWorker(
+            worker="w1", session="s1", labels=("host=db1",), version="", places=100, machine=machine
+        )
+    )
     for turn in range(1, COPIES_MAX + 3):
         fire(log, epoch, at=10 * turn * SECOND)
         claim(log, turn=turn)
-    assert len(log.state.executions) == COPIES_MAX
+    assert len(log.state.executions) == COPIES_MAX + more
 
 
 def test_reboot_is_due_once_for_each_boot_of_its_own_machine():
@@ -116,3 +125,18 @@ def test_reboot_keeps_its_former_meaning_on_an_outdated_worker():
     assert follows_boots(log.state, log.state.jobs["job_a"])
     join(log)
     assert not follows_boots(log.state, log.state.jobs["job_a"])
+
+
+@pytest.mark.parametrize(
+    ("options", "scaled", "kept"),
+    [({"max_wait": "1h"}, "default", 3), ({"max_wait": "1h"}, "other", 1), ({}, "default", 0)],
+)
+def test_max_wait_keeps_runs_for_a_worker_that_starts_on_demand(options, scaled, kept):
+    log, epoch = waiting(new_job("a", webhook=None, command={"run": "true", **options}, host="db1"))
+    scaler = Resource(kind="scaler", namespace=scaled, name="pool", body={"startup": "20m"})
+    log.state.resources[scaler.key] = scaler
+    runs = [fire(log, epoch, at=at * SECOND) for at in (10, 20, 30)]
+    log.now = 600 * SECOND
+    assert bool(View(log.state, threading.RLock()).failing_jobs(log.now)) is (scaled == "other")
+    join(log)
+    assert claim(log) == runs[3 - kept :]

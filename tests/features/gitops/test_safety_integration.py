@@ -213,7 +213,7 @@ async def test_a_failing_sync_opens_an_incident(tmp_path, monkeypatch, webhook, 
             assert title not in status.text
 
 
-async def test_switching_a_job_of_a_machine_is_refused_if_git_would_revert_it(tmp_path):
+async def test_switching_a_job_of_a_machine_only_warns_if_git_would_revert_it(tmp_path):
     short = "kind: job\nname: {}\nschedule: '@daily'\ncommand: date\n"
     async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit(
@@ -222,7 +222,8 @@ async def test_switching_a_job_of_a_machine_is_refused_if_git_would_revert_it(tm
         await keeper.look()
         assert is_enabled(keeper, "b")
         await keeper.post("jobs/default/b/disable", None)
-        with pytest.raises(AssertionError, match="repository ops would revert"):
-            await keeper.post("jobs/default/a/enable", None)
+        response = await keeper.client.post("/api/v1/jobs/default/a/enable")
+        assert "repository ops would revert" in response.headers["X-Chronos-Warnings"]
+        assert is_enabled(keeper, "a")
         await keeper.now()
         assert (is_enabled(keeper, "a"), is_enabled(keeper, "b")) == (False, False)

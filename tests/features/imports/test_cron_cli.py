@@ -7,6 +7,8 @@ import pytest
 
 from app.config.machine import boot_id, machine_timezone
 from app.features.imports import cron_cli, cron_switch
+from app.writes import job_checks
+from engine.model.repository_sync import SyncedResource
 from tests.features.imports.test_crontab_origins import jobs, write
 
 
@@ -95,3 +97,41 @@ def test_jobs_that_were_imported_by_hand_are_neither_doubled_nor_lost(
     run("import", "crontab", "-", "--host", "web1", "--enable", stdin="0 4 * * * moved\n")
     assert run("cron", "restore", *options).exit_code == 0
     assert [job["name"] for job in jobs(run) if job["enabled"]] == ["moved-1"]
+
+
+def test_only_adoption_ends_the_wait_for_a_worker(adopt, run, tmp_path, monkeypatch):
+    def wait_after_import():
+        result = run("import", "crontab", "--machine", str(tmp_path), "--host", "web1")
+        assert result.exit_code == 0
+        (job,) = jobs(run)
+        return job["dispatch"]["command"]["max_wait"], job["version"]
+
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    assert wait_after_import() == wait_after_import() == ("366d", 1)
+    adopt()
+    assert wait_after_import() == ("", 2)
+
+
+def test_only_adoption_refuses_an_unknown_zone(adopt, run, tmp_path):
+    write(tmp_path / "etc/localtime", "damaged")
+    assert "--timezone" in adopt()
+    result = run("import", "crontab", "--machine", str(tmp_path), "--host", "web1")
+    assert (result.exit_code, "no known time zone" in result.output) == (0, True)
+    assert [job["timezone"] for job in jobs(run)] == ["UTC"]
+
+
+def test_nothing_is_switched_that_git_would_revert(adopt, run, tmp_path, monkeypatch):
+    def refusal(command, in_git, *options):
+        monkeypatch.setattr(job_checks, "_synced", lambda *_: SyncedResource(1, f"a.b.{in_git}"))
+        options += ("--stop-command", "true", "--start-command", "true")
+        result = run("cron", command, "--root", str(tmp_path), "--host", "web1", "--yes", *options)
+        assert (result.exit_code, [job["enabled"] for job in jobs(run)]) == (1, [True])
+        return result.output
+
+    monkeypatch.setattr(cron_cli, "check_clock", lambda _: None)
+    adopt()
+    run("apply", "-f", "-", stdin="{kind: repository, name: ops, url: 'http://127.0.0.1:1/a.git'}")
+    assert "ops would revert" in refusal("adopt", "off")
+    assert "Git would enable default/digest-1" in refusal("restore", "on")
+    write(tmp_path / "etc/crontab", "0 4 * * * root /srv/other\n")
+    assert "Git would enable default/digest-1" in refusal("adopt", "on", "--removed", "disable")

@@ -97,6 +97,8 @@ def test_fire_times_survive_an_export(run, options):
     assert [ok(run, "job", "next", name) for name in "ab"] == before
     from_another_cluster = ok(run, "config", "export", *options).replace("seed: job_", "seed: x")
     ok(run, "diff", "-f", "-", stdin=from_another_cluster)
+    assert "is ignored" in run("apply", "-f", "-", stdin=from_another_cluster).output
+    assert "is ignored" not in run("apply", "-f", "-", stdin=ok(run, "config", "export")).output
 
 
 def test_edits_of_an_imported_job_survive_an_export_and_another_import(run):

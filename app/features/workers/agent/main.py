@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 import structlog
+from msgspec import structs
 
 from app.config.generated import CA_CERTIFICATE
 from app.config.load import Config
@@ -83,8 +84,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         labels=options.labels,
         slots=options.slots,
         grace_s=options.grace_s,
-        limits_all=options.limits_all,
-        machine=machine,
+        machine=structs.replace(machine, limits_all=options.limits_all),
         on_registered=remember_boot,
     )
     members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None

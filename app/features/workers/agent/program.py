@@ -97,17 +97,20 @@ class Settings:
     """A worker's name, labels and limits.
 
     `slots` is the number of commands that run concurrently. `grace_s` is how long they may
-    continue after the worker is asked to stop. Unless `limits_all` is set, the commands of
-    `as_cron` jobs take no slot.
+    continue after the worker is asked to stop.
     """
 
     name: str
     labels: Mapping[str, str]
     slots: int = 16
     grace_s: float = 30.0
-    limits_all: bool = False
     machine: Machine | UnsetType = UNSET
     on_registered: Callable[[], object] = lambda: None
+
+    @property
+    def limits_all(self) -> bool:
+        """Whether the commands of `as_cron` jobs take a slot too."""
+        return not self.machine or self.machine.limits_all
 
 
 class WorkerProgram:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -37,7 +38,9 @@ from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.document import RECIPIENTS
 from engine.model.jobs.job import Document
+from engine.model.jobs.short_form import CRON_DEFAULTS
 from engine.model.targets.shell_command import holds_secret
+from engine.model.validation.texts import value_at_path
 from engine.timing.parse import is_reboot, parse_schedule
 
 _VARIABLE_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
@@ -62,6 +65,10 @@ _VARIABLE_NOTES: Final = {
     "SHELL": ("is the shell that runs the commands below it", ""),
     "LOGNAME": ("is always the name of the user that a command runs as, as in cron", ""),
 }
+_YEAR: Final = "366d"
+_WAIT_REMARK: Final = (
+    "a new job's latest fire time waits while its worker is away; to skip it, use --as-cron"
+)
 _SYSTEM_REMARK: Final = (
     "read as a system crontab, with a user before each command (use --no-system if it is not)"
 )
@@ -169,7 +176,7 @@ class Converter:
             reason = "the CRON_TZ above it is not a valid time zone, so its fire times are unknown"
             raise _Refusal(reason, "fix CRON_TZ")
         options, name = self.options.crontab, f"{job_name(entry.command)}-{entry.number}"
-        timeout = options.timeout or ("24h" if self._runs_commands else "5m")
+        timeout = options.timeout or (CRON_DEFAULTS["timeout"] if self._runs_commands else "5m")
         notes, differs = [*self._notes(entry)], [*self.crontab.differs]
         finish: Callable[[Document, Document | None], Document] | None = None
         remarks = [f"cron has no timeout, but a job is stopped after {timeout}"]
@@ -183,8 +190,10 @@ class Converter:
             target = self._command_target(entry) | self._cron_fields(entry)
             finish = None if options.upgrade else _with_former_behavior
             if is_reboot(entry.schedule) and target.get("as_cron") and self.options.place.labels:
-                timeout = options.timeout or "366d"  # it often starts a server
+                timeout = options.timeout or _YEAR  # it often starts a server
             remarks += _SSH_REMARKS if self.options.place.connection else _COMMAND_REMARKS
+            if target.get("as_cron") and self.options.place.labels and not options.upgrade:
+                remarks.append(_WAIT_REMARK)
             differs += self._variable_differences()
             if without_secrets(entry.command) != entry.command:
                 notes.append("may contain a secret, which everyone who can read the job can see")
@@ -200,10 +209,10 @@ class Converter:
             "timezone": self._zone or self._machine_zone,
             "timeout": timeout,
             "window": options.window or "0s",
-            # As in cron, runs may overlap, and failed or missed runs are not repeated.
-            "concurrency": "allow",
-            "missed_run_policy": "ignore",
-            "retry_policy": {"max_attempts": 1},
+            **{
+                name: copy(CRON_DEFAULTS[name])
+                for name in ("concurrency", "missed_run_policy", "retry_policy")
+            },
             **target,
         }
         is_default = {
@@ -342,11 +351,19 @@ class Converter:
 
 
 def _with_former_behavior(job: Document, before: Document | None) -> Document:
-    """Leave out `as_cron` and `mail_output` if an earlier release imported the job."""
+    """Keep what scripts that were written for earlier releases may rely on.
+
+    A job that such a release imported gets neither `as_cron` nor `mail_output`. A new one waits for
+    its worker, because a machine that starts on demand looks the same as one that reboots.
+    """
     added = ("as_cron", "mail_output")
-    if before is None or any(map(before.get, added)):
-        return job
-    return {name: value for name, value in job.items() if name not in added}
+    if before and not any(map(before.get, added)):
+        return {name: value for name, value in job.items() if name not in added}
+    max_wait = value_at_path(before, "dispatch.command.max_wait") if before else _YEAR
+    if max_wait and job.get("as_cron"):  # a script may add the labels later
+        command = job["dispatch"]["command"] | {"max_wait": max_wait}
+        return job | {"dispatch": job["dispatch"] | {"command": command}}
+    return job
 
 
 def _is_incomplete(command: str) -> bool:

@@ -29,7 +29,7 @@ class CrontabOptions:
         window: how long after its fire time each job may start.
         default_timezone: the time zone of new jobs. Jobs from an earlier import keep theirs.
         cronie: whether cronie reads the files, which is less strict than Debian's cron.
-        upgrade: whether jobs from an earlier import also get `as_cron` and `mail_output`.
+        upgrade: whether all jobs get `as_cron` and `mail_output`, and none waits for its worker.
     """
 
     kind: Kind | None = None
