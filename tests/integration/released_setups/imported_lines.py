@@ -104,7 +104,11 @@ class LineThatGitHeals(Setup):
 
     def use(self):
         path = f"jobs/{import_line(self, 'healed', '/bin/true')}"
-        document = self.call("GET", path) | {"kind": "job"}
+        document = self.call("GET", path) | {
+            "kind": "job",
+            "name": "healed",
+            "namespace": "default",
+        }
         self.call("DELETE", path)
         with git_server(self.folder / os.urandom(4).hex()) as server:
             server.commit({"line.yaml": json.dumps(document)})
@@ -115,4 +119,4 @@ class LineThatGitHeals(Setup):
             self.wait_for(
                 lambda: self.call("GET", "repositories/lines/-/status")["state"] == "synced"
             )
-            self.call("POST", f"{path}/disable")
+            self.call("POST", "jobs/default/healed/disable")
