@@ -13,7 +13,8 @@ class UsedLocation(Record, frozen=True, kw_only=True):
 
     url: str
     writers: tuple[str, ...] = ()
-    is_mounted: bool = False
+    mount_point: str = ""
+    """Empty on the disks of the system and of the data directory."""
 
 
 class BackupProgress(Record, frozen=True, kw_only=True):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from msgspec import structs
@@ -21,7 +22,9 @@ def describe_location(
     """Return a location as this node finds it now."""
     local_disks = device_of("/"), device_of(str(data_dir))
     is_mounted = not location.is_bucket and device_of(location.path) not in local_disks
-    return UsedLocation(url=url, writers=(node, machine_name()), is_mounted=is_mounted)
+    path = Path(os.path.realpath(location.path))
+    mount = str(next(filter(os.path.ismount, (path, *path.parents)))) if is_mounted else ""
+    return UsedLocation(url=url, writers=(node, machine_name()), mount_point=mount)
 
 
 def may_be_empty(
@@ -35,9 +38,10 @@ def may_be_empty(
     # Earlier releases did not record the location, so any edit may have changed it.
     is_edited = backup.updated_us > progress.through_us
     used = progress.location or UsedLocation(url="" if is_edited else found.url)
-    if used.url != found.url:
+    is_blank_disk = found.mount_point and found.mount_point == used.mount_point
+    if used.url != found.url or is_blank_disk:
         return True
-    is_unmounted = used.is_mounted and not found.is_mounted
+    is_unmounted = used.mount_point and not found.mount_point
     is_new_machine = set(found.writers).isdisjoint(used.writers)
     return may_be_per_node and is_new_machine and not (is_unmounted or progress.fault)
 

@@ -260,8 +260,10 @@ class BackupWriter:
         found = await asyncio.to_thread(
             describe_location, location, url, self._node, self._data_dir
         )
-        may_be_per_node = not location.is_bucket and len(cluster.voters) > 1
-        is_new = may_be_empty(backup, archived, found, may_be_per_node=may_be_per_node)
+        # A bucket that responds is the real one, even if a lifecycle rule has emptied it.
+        is_new = location.is_bucket or may_be_empty(
+            backup, archived, found, may_be_per_node=len(cluster.voters) > 1
+        )
         task = TransferTask(place=location, claimant=claimant, may_be_empty=is_new)
         await asyncio.to_thread(_recreate_directory, folder)
         async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:

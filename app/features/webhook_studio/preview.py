@@ -39,9 +39,8 @@ def preview_job_request(job: Job, base_url: str, address: str, now: int, actor: 
         raise InvalidDocument(
             [Problem("job", "does not send an HTTP request", "choose a job that has a webhook")]
         )
-    parts = urlsplit(
-        "" if webhook.url.startswith("${") else webhook.url
-    )  # a secret URL is not read
+    is_secret = webhook.url.startswith("${")
+    parts = urlsplit("" if is_secret else webhook.url)
     path_and_query = parts.path + (f"?{parts.query}" if parts.query else "")
     webhook = structs.replace(webhook, url=f"{base_url}{address}{path_and_query}", connection="")
     job = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook))

@@ -9,17 +9,19 @@ from engine.model.backup_progress import BackupProgress, UsedLocation
 
 
 @pytest.mark.parametrize(
-    ("leader", "was_mounted", "is_mounted", "error", "may_begin"),
+    ("leader", "earlier_mount", "mount", "error", "may_begin"),
     [
-        ("new", False, False, "", True),  # each node has its own directory
-        ("new", True, True, "", True),  # or its own disk
-        ("new", True, False, "", False),
-        ("new", False, False, "missing", False),
-        ("old", False, False, "", False),
+        ("new", "", "", "", True),  # each node has its own directory
+        ("new", "/mnt", "/mnt", "", True),  # or its own disk
+        ("new", "/mnt", "", "", False),
+        ("new", "", "", "missing", False),
+        ("old", "", "", "", False),
+        ("old", "/mnt", "/mnt", "missing", True),  # a blank disk was put in
+        ("old", "/mnt/share", "/mnt", "", False),
     ],
 )
-def test_a_leader_finds_no_files(leader, was_mounted, is_mounted, error, may_begin):
-    used = UsedLocation(url="/mnt", writers=("old",), is_mounted=was_mounted)
-    found = UsedLocation(url="/mnt", writers=(leader,), is_mounted=is_mounted)
+def test_a_leader_finds_no_files(leader, earlier_mount, mount, error, may_begin):
+    used = UsedLocation(url="/mnt/share", writers=("old",), mount_point=earlier_mount)
+    found = UsedLocation(url="/mnt/share", writers=(leader,), mount_point=mount)
     backup, progress = SimpleNamespace(updated_us=0), BackupProgress(location=used, fault=error)
     assert may_be_empty(backup, progress, found, may_be_per_node=True) is may_begin

@@ -188,6 +188,20 @@ def test_an_upgraded_job_reports_its_size_and_leaves_the_source_alone(node, subj
 
 
 @every_template
+def test_the_check_tests_the_requirements_and_changes_nothing(node, subject):
+    def check(**values):
+        body = {"values": as_strings(subject.values | values)}
+        return node.request("POST", f"/api/v1/templates/{subject.template}/check", json=body)
+
+    before = set(subject.root.rglob("*"))
+    assert (result := check())["passed"], result
+    for name in subject.values.keys() & {"source", "database", "directory", "repository"}:
+        result = check(**{name: subject.root / "missing"})
+        assert (result["passed"], "Failed: " in result["output"]) == (False, True)
+    assert set(subject.root.rglob("*")) == before
+
+
+@every_template
 def test_a_source_that_is_being_written(job, subject):
     subject.add(100)
     before, done = subject.items(), threading.Event()
