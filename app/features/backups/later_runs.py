@@ -17,14 +17,14 @@ from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.storage.transfer import unpack
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.reason import Reason
 from engine.raft.replica import Replica
 from engine.scheduler.planner import skip_through
 from engine.state.messages import Command, Committed
 from engine.state.messages.backfills import CancelBackfill
-from engine.state.messages.backups import RAN_BEFORE_RESTORE, SkipLaterRuns
+from engine.state.messages.backups import LATER_RUN_REASONS, SkipLaterRuns
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.redrives import CancelRedrive
 from engine.state.messages.repairs import CancelRepair
@@ -32,6 +32,7 @@ from engine.state.view import View
 from engine.timing.schedule import Span
 
 JOBS_SHOWN: Final = 20
+_NOT_RUN: Final = ("had not run when the cluster was restored", Reason.TOO_LATE)
 
 
 class LaterRun(NamedTuple):
@@ -57,9 +58,9 @@ class LaterRuns:
         self._storage, self._restored, self._report = storage, restored, report
         self._counts = Counter[str]()
         self._fire_times: defaultdict[JobId, array[int]] = defaultdict(lambda: array("q"))
-        self._unsuccessful: defaultdict[JobId, list[Instant]] = defaultdict(list)
+        self._successes: defaultdict[JobId, array[int]] = defaultdict(lambda: array("q"))
         self._repeated_jobs: set[JobId] = set()
-        self._ids: list[ExecutionId] = []
+        self._ids: list[tuple[ExecutionId, bool]] = []
         """The runs that may be open, or waiting as a batch of events, in the restored state."""
 
     def read(self, chains: Sequence[Chain], data_dir: Path) -> None:
@@ -70,14 +71,15 @@ class LaterRuns:
             for run in self._runs(chains):
                 rows.writerow((*run[:-1], rfc3339(run.scheduled_time)))
                 self._counts[f"{run.namespace}/{run.job_name}"] += 1
-                if run.trigger == Trigger.SCHEDULE:
-                    self._fire_times[run.job_id].append(run.scheduled_time)
-                elif run.trigger in (Trigger.BACKFILL, Trigger.REPLAY):
+                has_succeeded = run.status == Status.SUCCESS
+                if is_repeat := run.trigger in (Trigger.BACKFILL, Trigger.REPLAY):
                     self._repeated_jobs.add(run.job_id)
+                if is_repeat or run.trigger == Trigger.SCHEDULE:
+                    self._fire_times[run.job_id].append(run.scheduled_time)
+                    if has_succeeded:
+                        self._successes[run.job_id].append(run.scheduled_time)
                 if run.trigger == Trigger.EVENT or self._restored.execution(run.id):
-                    self._ids.append(run.id)
-                if run.status != Status.SUCCESS:
-                    self._unsuccessful[run.job_id].append(run.scheduled_time)
+                    self._ids.append((run.id, has_succeeded))
 
     def describe(self, *, are_repeated: bool) -> None:
         """Report the number of runs of each job."""
@@ -87,25 +89,29 @@ class LaterRuns:
             for name, count in self._counts.most_common(JOBS_SHOWN):
                 self._report(f"{count:8}  {name}")
             self._report(f"{total:8}  in total, listed in {LATER_RUNS} in the data directory")
+            if not are_repeated:
+                self._report("chronosctl run outstanding lists the fire times that did not succeed")
 
     def commands(self) -> Iterator[Command]:
         """Yield the commands that keep the restored cluster from repeating the runs."""
-        view, skips, ran = self._restored, [], {}
+        view, skips, ran = self._restored, [], dict[JobId, list[Span]]()
         for job in filter(None, map(view.job, self._fire_times)):
-            spans = self._spans(job)
-            if spans and spans[0][0] == view.next_us(job.id):
-                first, end = spans.pop(0)
-                skips.append(
-                    skip_through(
-                        job, view.fires(job), first, end - 1, RAN_BEFORE_RESTORE, Reason.USER
-                    )
-                )
-            if spans:
-                ran[job.id] = tuple(spans)
+            next_us = view.next_us(job.id)
+            catches_up = job.spec.missed_run_policy is MissedRunPolicy.EXECUTE_ALL
+            for first, last, has_succeeded in self._periods(job):
+                if next_us and next_us < first and not catches_up:
+                    gap = skip_through(job, view.fires(job), next_us, first - 1, *_NOT_RUN)
+                    skips.append(gap)
+                    next_us = gap.next_us
+                reason = LATER_RUN_REASONS[has_succeeded]
+                skip = skip_through(job, view.fires(job), first, last, *reason)
+                if first == next_us:
+                    next_us = skip.next_us
+                else:
+                    ran.setdefault(job.id, []).append((first, last + 1))
+                skips.append(skip._replace(next_us=next_us))
         if self._counts:
-            yield SkipLaterRuns(
-                runs=self._ids, skips=skips, ran=ran, unsuccessful=self._unsuccessful
-            )
+            yield SkipLaterRuns(runs=self._ids, skips=skips, ran=ran)
         if not self._repeated_jobs:
             return
         cancellations: list[Command] = [
@@ -121,16 +127,19 @@ class LaterRuns:
             self._report(f"{command.audit_subject} is cancelled, because it could repeat runs")
             yield command
 
-    def _spans(self, job: Job) -> list[Span]:
-        """Return the periods in which all of a job's undecided fire times ran."""
+    def _periods(self, job: Job) -> list[tuple[Instant, Instant, bool]]:
+        """Group the undecided fire times that ran: the first, the last, and if they succeeded."""
         schedule, first = self._restored.fires(job), self._restored.next_us(job.id)
-        spans: list[Span] = []
+        successes = set(self._successes[job.id])
+        periods: list[tuple[Instant, Instant, bool]] = []
         for at in sorted(set(self._fire_times[job.id])):
-            if spans and schedule.next_after(spans[-1][1] - 1) == at:
-                spans[-1] = spans[-1][0], at + 1
+            has_succeeded = at in successes
+            is_alike = periods and periods[-1][2] == has_succeeded
+            if is_alike and schedule.next_after(periods[-1][1]) == at:
+                periods[-1] = periods[-1][0], at, has_succeeded
             elif at == first or (first and at > first and schedule.next_after(at - 1) == at):
-                spans.append((at, at + 1))
-        return spans
+                periods.append((at, at, has_succeeded))
+        return periods
 
     def _runs(self, chains: Sequence[Chain]) -> Iterator[LaterRun]:
         """Yield each run once. The history is used where it exists, because it has no gaps."""

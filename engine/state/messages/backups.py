@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.ids import ExecutionId, JobId
 from engine.model.backup_progress import BackupProgress
+from engine.model.runs.reason import Reason
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
 from engine.timing.schedule import Span
 
 FEATURE = "online backups"
-RAN_BEFORE_RESTORE = "already ran before the cluster was restored to an earlier time"
+LATER_RUN_REASONS = {
+    True: ("already ran before the cluster was restored to an earlier time", Reason.USER),
+    False: ("had begun but not succeeded when the cluster was restored", Reason.TOO_LATE),
+}
+"""Why a restore skips work, by whether it has succeeded. The other work stays outstanding."""
 
 
 class NoteBackup(Command, frozen=True, kw_only=True):
@@ -46,24 +51,21 @@ class SkipLaterRuns(Command, frozen=True, kw_only=True):
     """Keep a restored cluster from repeating the runs that followed its restore point.
 
     Attributes:
-        runs: the open runs and event batches to end.
-        skips: each job's next fire times, as far as all of them ran.
+        runs: the open runs and event batches to end, and whether each has succeeded.
+        skips: the fire times that ran, in order. One after a gap keeps the next fire time.
         ran: the fire times that ran after one that did not.
-        unsuccessful: the times of those runs that did not succeed.
     """
 
     LEVEL = 6
     FEATURE = FEATURE
     IS_AUTOMATIC = True
 
-    runs: list[ExecutionId]
+    runs: list[tuple[ExecutionId, bool]]
     skips: list[Skip]
-    ran: dict[JobId, tuple[Span, ...]]
-    unsuccessful: dict[JobId, list[Instant]]
+    ran: dict[JobId, list[Span]]
 
 
 class LaterRunsSkipped(Event, frozen=True, kw_only=True):
     """A restore skipped the runs that followed its restore point."""
 
-    ran: dict[JobId, tuple[Span, ...]]
-    unsuccessful: dict[JobId, list[Instant]]
+    ran: dict[JobId, list[Span]]

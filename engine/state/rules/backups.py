@@ -11,7 +11,7 @@ from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backups import (
-    RAN_BEFORE_RESTORE,
+    LATER_RUN_REASONS,
     AskBackup,
     BackupNoted,
     LaterRunsSkipped,
@@ -20,7 +20,7 @@ from engine.state.messages.backups import (
 )
 from engine.state.messages.events import BatchLeft
 from engine.state.rules.cluster import reject_stale_epoch
-from engine.state.rules.endings import stop_now, supersede
+from engine.state.rules.endings import skipped_fires, stop_now, stopped_for
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -58,14 +58,15 @@ def noted(state: State, event: BackupNoted) -> None:
 @decides(SkipLaterRuns)
 def skip_later_runs(state: State, command: SkipLaterRuns, context: Context) -> Decision:
     """Cancel and skip what already ran. A success would start the job's triggers a second time."""
-    for run_id in reversed(command.runs):  # workflows before their steps
+    for run_id, has_succeeded in reversed(command.runs):  # workflows before their steps
         if run_id in state.batches.waiting:
             yield BatchLeft(id=run_id)
         if run := state.executions.get(run_id):
-            yield from stop_now(state, run, RAN_BEFORE_RESTORE, context)
+            reason, code = LATER_RUN_REASONS[has_succeeded]
+            yield from stop_now(state, stopped_for(run, code), reason, context)
     for skip in command.skips:
-        yield from supersede(state, skip)
-    yield LaterRunsSkipped(ran=command.ran, unsuccessful=command.unsuccessful)
+        yield skipped_fires(state.jobs[skip.job_id], skip)
+    yield LaterRunsSkipped(ran=command.ran)
     return Accepted()
 
 
@@ -76,9 +77,7 @@ def later_runs_skipped(state: State, event: LaterRunsSkipped) -> None:
         state.ran[job_id] = merge_spans([*state.ran.get(job_id, ()), *spans])
     for job_id in state.work.timelines:
         for work in state.work.timeline_of(job_id):
-            if work.decided_index == state.applied_index and not any(
-                work.fire_us <= at <= work.last_us for at in event.unsuccessful.get(job_id, ())
-            ):
+            if work.decided_index == state.applied_index and work.outcome is Outcome.SKIPPED:
                 state.work.records[work.key] = structs.replace(
                     work, status=Status.SUCCESS, outcome=Outcome.SUCCEEDED
                 )

@@ -16,12 +16,18 @@ from tests.kit.cluster import job
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("source", ["log", "history", "next chain"])
-async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source):
+@pytest.mark.parametrize(
+    ("source", "policy"),
+    [("log", "execute_all"), ("history", "ignore"), ("next chain", "execute_one")],
+)
+async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source, policy):
     monkeypatch.setattr("app.features.backups.writer.INCREMENT_INTERVAL_US", -(10**9))
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         store, view = node.door.store, node.door.store.view
-        for name, fields in ("pay", {}), ("report", {"dependencies": {"depends_on": ["pay"]}}):
+        for name, fields in (
+            ("pay", {"missed_run_policy": policy}),
+            ("report", {"dependencies": {"depends_on": ["pay"]}}),
+        ):
             document = job(
                 name, "http://127.0.0.1:9/", schedule="@daily", concurrency="allow", **fields
             )
@@ -40,7 +46,8 @@ async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source):
             skip = Skip(pay.id, pay.generation, days[2], days[2], 1, days[3], "paused")
             fire = Fire(pay.id, pay.generation, days[day], days[day + 1])
             store.apply(StartExecutions(epoch=view.epoch, skips=(skip,), fires=(fire,)))
-            node.door.finish(view.open_executions(pay.id)[-1].id)
+            if day:  # the first day's run never ends
+                node.door.finish(view.open_executions(pay.id)[-1].id)
         if source == "next chain":
             monkeypatch.setattr("app.features.backups.writer.CHAIN_AGE_MAX_US", 0)
         await (node.look() if source == "log" else node.now())
@@ -56,10 +63,13 @@ async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source):
     view, output = restored("once")
     assert " 5  default/pay" in output
     listed = csv.DictReader((tmp_path / "once/later-runs.csv").read_text().splitlines())
-    assert [run["status"] for run in listed] == [*["success"] * 4, "running"]
+    assert [run["status"] for run in listed] == ["success"] * 3 + ["running"] * 2
     assert [run.id for run in view.open_executions()] == ["exe_waits"]
-    assert (view.next_us(pay.id), view.fires(pay).next_after(days[2])) == (days[2], days[4])
-    assert view.dependency_outcome(pay.id, days[1]).status == "success"
+    if policy == "execute_all":
+        assert (view.next_us(pay.id), view.fires(pay).next_after(days[2])) == (days[2], days[4])
+    else:
+        outcomes = [view.dependency_outcome(pay.id, day).outcome for day in days[:4]]
+        assert (outcomes, view.next_us(pay.id)) == (["missed", "succeeded"] * 2, days[4])
 
     view, output = restored("again", repeats_runs=True)
     assert (view.next_us(pay.id), len(view.open_executions())) == (days[0], 3)
