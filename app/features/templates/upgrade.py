@@ -24,6 +24,7 @@ from app.features.templates.marketplace import (
     unredacted_webhook,
 )
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.hosts import host_port_of
 from engine.model.credentials.redaction import (
     HIDDEN,
     is_secret_reference,
@@ -194,12 +195,32 @@ def plan_upgrade(
             _put(merged, name, winner.get(name, ABSENT))
         if "conflict" not in outcomes:  # until then, the user needs to see both targets
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
+    _check_secrets_stay(new, after, explicit, mine, merged)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))
     return UpgradePlan(
         old=old, new=new, changes=changes, values=original, secrets=secrets, document=merged
     )
+
+
+def _check_secrets_stay(
+    template: Template,
+    values: Mapping[str, Any],
+    explicit: Mapping[str, Any],
+    *documents: Document,
+) -> None:
+    """Refuse to send a stored secret to a server that the user chose, as an ordinary edit does."""
+    urls = [(document.get("webhook") or {}).get("url", "") for document in documents]
+    if explicit and len(set(map(host_port_of, urls))) > 1:
+        InvalidDocument.raise_if_any(
+            [
+                Problem(f"values.{name}", "was given for another server", "give it again")
+                for name, value in values.items()
+                if template_secrets(template, {name: value})
+                and not (name in explicit or is_secret_reference(value))
+            ]
+        )
 
 
 def _is_target(change: Change) -> bool:

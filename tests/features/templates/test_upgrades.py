@@ -11,6 +11,7 @@ from app.features.templates.marketplace import (
     job_from_template,
 )
 from app.features.templates.upgrade import plan_upgrade
+from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import sample_values, validate_template_values
@@ -51,3 +52,18 @@ def test_the_form_recovers_all_values_of_each_built_in_template() -> None:
         instance = TemplateInstance(known("job_a", spec), template.ref, template.version, shelf)
         plan = plan_upgrade(instance, template, {}, {}, Defaults(), adopt_edits=True)
         assert (plan.needs, plan.changes) == ([], []), template.ref
+
+
+def test_a_stored_token_is_not_sent_to_another_server() -> None:
+    (shelf,) = (shelf for shelf in built_in() if shelf.newest.name == "grafana-annotation")
+    template = shelf.newest
+    names = {variable.type: variable.name for variable in template.variables}
+    values = validate_template_values(template, sample_values(template))
+    spec, _ = parse_job(job_from_template(template, values))
+    instance = TemplateInstance(known("job_a", spec), template.ref, template.version, shelf)
+    moved = {names["url"]: "https://other.example.org"}
+    with pytest.raises(InvalidDocument, match="was given for another server"):
+        plan_upgrade(instance, template, moved, {}, Defaults())
+    assert plan_upgrade(
+        instance, template, moved | {names["secret"]: "new"}, {}, Defaults()
+    ).changes
