@@ -113,7 +113,7 @@ def _last_copy(console: Console, copies: types.BackupCopies, zone: str) -> None:
         if copy:
             st.text(f"{copy['location']}\n{describe_copy(copy, clock(copy['reported_at'], zone))}")
             if copy["restore_command"]:
-                st.caption("To restore it, run this command on that machine:")
+                st.caption("To restore it, run this command on that machine, as the job's user:")
                 st.code(copy["restore_command"], language="bash", wrap_lines=True)
         if newest := copies["unverified"]:
             st.warning(plain(unverified_warning(copies)), icon=":material/warning:")

@@ -90,9 +90,10 @@ def _cause(run: Mapping[str, Any]) -> str | None:
 
 def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     options = target_options(job)
+    lines = options.get("run", "").splitlines()
     facts = _row(job) | {
         "schedule": f"{job['schedule']} ({job['timezone']})",
-        "command": options.get("run"),
+        "command": f"a script of {len(lines)} lines" if len(lines) > 3 else options.get("run"),
         "url": options.get("url"),
         "user": options.get("user"),
         "suspended": job.get("suspended_reason"),
@@ -121,6 +122,9 @@ def _copy_lines(copies: types.BackupCopies) -> Iterator[str]:
         yield f"Last verified copy: {copy['location']}"
         yield f"  {describe_copy(copy, _local(copy['reported_at']))}"
         if copy["restore_command"]:
-            yield from ("To restore it, run on that machine:", f"  {copy['restore_command']}")
+            yield from (
+                "To restore it, run on that machine, as the job's user:",
+                f"  {copy['restore_command']}",
+            )
     if warning := unverified_warning(copies):
         yield f"Warning: {warning}"

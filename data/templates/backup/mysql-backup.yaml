@@ -63,6 +63,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -82,9 +84,11 @@ job:
         CHECK_HOST: "{{check_host}}"
         CHECK_PORT: "{{check_port}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
+        #include backup-notes-1.sh
         #include backup-files-1.sh
         #include mysql-1.sh
 
@@ -109,8 +113,9 @@ job:
         dump() {
           if [ "$dumper" = mysqldump ]; then set -- --loose-set-gtid-purged=OFF "$@"; fi
           connect "$dumper" --single-transaction --no-tablespaces --max-allowed-packet=1G --skip-databases \
-            --default-character-set=utf8mb4 --skip-routines --skip-triggers --skip-events "$@" -- "$DATABASE" |
-            sed 's/^ALTER DATABASE `.*` CHARACTER SET/ALTER DATABASE CHARACTER SET/'
+            --skip-add-locks --default-character-set=utf8mb4 --skip-routines --skip-triggers --skip-events "$@" -- "$DATABASE" |
+            sed -e 's/^ALTER DATABASE `.*` CHARACTER SET/ALTER DATABASE CHARACTER SET/' \
+              -e "/^  \`/s/nextval(\`$(sed 's/[][\.*^$/]/\\&/g' <<<"$DATABASE")\`\./nextval(/g"
         }
 
         unqualify_triggers() {

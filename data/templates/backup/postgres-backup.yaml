@@ -57,6 +57,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -76,9 +78,11 @@ job:
         CHECK_HOST: "{{check_host}}"
         CHECK_PORT: "{{check_port}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
+        #include backup-notes-1.sh
         #include backup-files-1.sh
         #include postgres-1.sh
 

@@ -15,6 +15,7 @@ requirements:
     permission.
   - The program rclone (Debian package rclone). For SFTP, FTP or a local disk, use version 1.63 or
     later, because earlier ones lose a file's previous copy if its transfer fails.
+  - Owners, permissions and empty directories are not copied.
   - A remote that was set up with rclone config, in a file that the operating system user can read.
 documentation: https://rclone.org/commands/rclone_copy/
 variables:
@@ -42,6 +43,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -54,10 +57,12 @@ job:
         DELETE: "{{delete}}"
         CONFIG_FILE: "{{config_file}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
         #include backup-source-1.sh
+        #include backup-notes-1.sh
         #include backup-mirror-1.sh
 
         if [ -n "$CONFIG_FILE" ]; then export RCLONE_CONFIG=$CONFIG_FILE; fi
@@ -81,7 +86,9 @@ job:
           mirror_files=${BASH_REMATCH[1]} mirror_bytes=${BASH_REMATCH[2]}
         }
 
-        transfer() { mirror copy --stats-log-level=NOTICE --stats-one-line || is_complete=false; }
+        transfer() {
+          mirror copy --stats-log-level=NOTICE --stats-one-line ${replaced:+--suffix="$replaced"} || is_complete=false
+        }
 
         # rclone has compared the checksum of each file that it transferred. It fails if it finds differences.
         differences() {

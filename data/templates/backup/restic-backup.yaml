@@ -44,6 +44,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   kind: workflow
   nodes:
     backup:
@@ -102,6 +104,7 @@ job:
           AWS_ACCESS_KEY_ID: "{{access_key}}"
           AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
           MIN_SIZE_PERCENT: "{{min_size_percent}}"
+          ACCEPT_CHANGE: "${{ inputs.accept_change }}"
           CHECK_PERCENT: "{{check_percent}}"
         run: |
           #!/bin/bash

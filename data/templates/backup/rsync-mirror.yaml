@@ -45,6 +45,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -56,10 +58,12 @@ job:
         DESTINATION: "{{destination}}"
         DELETE: "{{delete}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
         #include backup-source-1.sh
+        #include backup-notes-1.sh
         #include backup-mirror-1.sh
 
         partial=.partial-$job_hash
@@ -96,6 +100,7 @@ job:
         transfer() {
           local options=(--stats)
           if partial_directory present; then options+=(--temp-dir="$partial"); fi
+          if [ -n "$replaced" ]; then options+=(--backup --backup-dir="$replaced"); fi
           # This lets a file replace a directory of the same name.
           if $DELETE && [ -z "$shrinkage" ]; then options+=(--force); fi
           mirror "${options[@]}" || is_complete=false

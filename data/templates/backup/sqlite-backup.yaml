@@ -39,6 +39,8 @@ job:
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -50,9 +52,11 @@ job:
         DIRECTORY: "{{directory}}"
         KEEP: "{{keep}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
+        #include backup-notes-1.sh
         #include backup-files-1.sh
         #include sqlite-1.sh
 

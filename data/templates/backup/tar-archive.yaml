@@ -14,7 +14,7 @@ requirements:
   - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
     permission.
   - GNU tar and gzip.
-  - Read access to all files.
+  - Read access to all files. Extended attributes and ACLs are not stored.
   - A backup directory outside the directory that is archived.
 documentation: https://www.gnu.org/software/tar/manual/
 variables:
@@ -33,12 +33,15 @@ check: |
   need_readable "$SOURCE"
   need_program tar
   need_program gzip
-  need_directory "$DIRECTORY"
+  is_outside() { [[ $(cd "$DIRECTORY" && pwd -P)/ != "$(cd "$SOURCE" && pwd -P)"/* ]]; }
+  need_directory "$DIRECTORY" && [ -d "$SOURCE" ] && need "the backup directory is outside the source" is_outside
 job:
   schedule: "{{schedule}}"
   timezone: "{{timezone}}"
   timeout: "{{timeout}}"
   retry_policy: {max_attempts: 1}
+  inputs:
+    - {name: accept_change, type: boolean, default: false, description: Accept a far smaller copy or a different disk in this run.}
   dispatch:
     type: command
     command:
@@ -50,9 +53,11 @@ job:
         DIRECTORY: "{{directory}}"
         KEEP: "{{keep}}"
         MIN_SIZE_PERCENT: "{{min_size_percent}}"
+        ACCEPT_CHANGE: "${{ inputs.accept_change }}"
       run: |
         #!/bin/bash
         #include backup-1.sh
+        #include backup-notes-1.sh
         #include backup-files-1.sh
         #include backup-source-1.sh
 

@@ -9,6 +9,8 @@
 set -euo pipefail
 job_hash=$(cksum <<<"$CHRONOS_JOB_ID" | cut -d' ' -f1)
 is_complete=true is_empty=false is_accepted=false shrinkage=
+if ${ACCEPT_CHANGE:-false}; then MIN_SIZE_PERCENT=0; fi
+accept_advice="If that is expected, run the job with the input accept_change=true."
 
 report() { printf '%s=%s\n' "$1" "$2" >>"${CHRONOS_OUTPUT:-/dev/null}"; }
 fail() { echo "Error: $*" >&2; exit 1; }
@@ -52,7 +54,7 @@ verify_step() {
     "It is kept as $copy.${verify_advice:+ $verify_advice}"
 
   compare_sizes
-  advice="so nothing was deleted. If that is expected, run the job once with min_size_percent set to 0."
+  advice="so nothing was deleted. $accept_advice"
   if $is_empty && [ -n "$shrinkage" ]; then
     fail "The new copy has no data, $advice"
   elif $is_empty && ((MIN_SIZE_PERCENT > 0)); then

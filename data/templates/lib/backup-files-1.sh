@@ -3,6 +3,7 @@
 # which writes the file `partial`.
 umask 077
 cd "${DIRECTORY:?}" || fail "The backup directory $DIRECTORY cannot be opened. Check that it is mounted."
+require_mounted "$(pwd -P)"
 prefix=$PWD/${CHRONOS_JOB/\//+}
 partial=$PWD/.partial-$job_hash-$$
 

@@ -3,14 +3,22 @@
 # `delete_extra_files`, and `measure_mirror`, which sets `mirror_files` and `mirror_bytes`.
 copy=${DESTINATION:?}
 mirror_files=0 mirror_bytes=0
+if [[ $copy == /* ]]; then require_mounted "$copy"; fi
 
 make_copy() {
   measure_source
   find_outside_links
   report files "$files"
   report bytes "$bytes"
-  if $DELETE; then measure_mirror; fi
+  last_size=$(read_note "size of $SOURCE at $copy")
+  if [ -n "$last_size" ]; then
+    read -r mirror_files mirror_bytes <<<"$last_size"
+  elif $DELETE; then
+    measure_mirror
+  fi
   compare_with_mirror
+  # A source that has shrunk may have truncated files, so the versions that they replace are kept.
+  replaced=${shrinkage:+.replaced-$(date -u +%Y%m%dT%H%M%SZ)}
   transfer
 }
 
@@ -27,10 +35,18 @@ compare_with_mirror() {
 
 # The source is measured again, because it can lose its files during a long transfer.
 compare_sizes() {
-  if $DELETE; then measure_source; compare_with_mirror; fi
+  if $DELETE; then
+    measure_source
+    compare_with_mirror
+  elif [ -n "$shrinkage" ]; then
+    # Such a source is often meant to be emptied, so the run only warns, and only once.
+    warn "The source $shrinkage. Overwritten files are kept as $replaced."
+    shrinkage=
+    mark_verified
+  fi
 }
 
-mark_verified() { :; }
+mark_verified() { write_note "size of $SOURCE at $copy" "$files $bytes"; }
 rotate() { if $DELETE; then delete_extra_files; fi; }
 
 # Prints a pattern for the contents of each outside link. If a directory was moved and linked,

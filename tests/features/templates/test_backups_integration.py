@@ -73,7 +73,8 @@ class BackupJob:
         node.request("POST", f"/api/v1/templates/{subject.template}/install", json=body)
         # The job gets the subject's version of the program, and none of this machine's settings.
         job = json.dumps(node.request("GET", self.path))
-        job = job.replace('"PATH": "', f'"HOME": "{subject.root}", "PATH": "{subject.root}:')
+        folders = f'"HOME": "{subject.root}", "TMPDIR": "{subject.root}"'
+        job = job.replace('"PATH": "', f'{folders}, "PATH": "{subject.root}:')
         node.request("PUT", self.path, json=json.loads(job))
 
     def change(self, **values):
@@ -81,11 +82,13 @@ class BackupJob:
         self.node.request("POST", f"{self.path}/template/upgrade", json=body)
         return self
 
-    def start(self):
-        return self.node.request("POST", f"{self.path}/trigger")["id"]
+    def start(self, **inputs):
+        return self.node.request(
+            "POST", f"{self.path}/trigger", json={"inputs": inputs} if inputs else {}
+        )["id"]
 
-    def run(self, status="success"):
-        run = Run(self.node, self.start())
+    def run(self, status="success", **inputs):
+        run = Run(self.node, self.start(**inputs))
         assert run.status == status, run.text
         return run
 
@@ -98,9 +101,9 @@ class BackupJob:
     def restore(self, run):
         return self.subject.restore(run.outputs["backup_restore"])
 
-    def backs_up(self):
+    def backs_up(self, **inputs):
         """Check that a run's copy has exactly the source's items, and return the run."""
-        run = self.run()
+        run = self.run(**inputs)
         assert run.is_verified, run.text
         assert self.restore(run) == self.subject.items()
         assert self.subject.leftovers() == []
@@ -276,7 +279,7 @@ def test_a_link_to_data_outside_the_source_is_stored_with_a_warning(job, subject
 
 
 @every_template
-def test_a_full_destination(job, subject):
+def test_a_full_and_then_unmounted_destination(job, subject):
     saved = subject.destination.rename(subject.root / "saved")
     subject.destination.mkdir()
     subprocess.run(["mount", "-ttmpfs", "-osize=2m", "backup", subject.destination], check=True)
@@ -290,6 +293,9 @@ def test_a_full_destination(job, subject):
         job.backs_up()
     finally:
         subprocess.run(["umount", "--lazy", subject.destination], check=True)
+    if not isinstance(subject, Rclone):  # whose destination is a remote
+        job.run("failed")
+        assert os.listdir(subject.destination) == []
 
 
 @every_template
@@ -305,7 +311,7 @@ def test_a_source_that_has_lost_its_files(job, subject):
     assert job.restore(good) == before
 
     subject.add(1)
-    job.change(min_size_percent=0).backs_up()
+    job.backs_up(accept_change=True)
     if isinstance(subject, Restic):
         assert subject.tags() == [[f"default/{job.name}"]]
 
@@ -359,6 +365,20 @@ def test_a_mirror_deletes_only_on_request(job, subject):
     assert extra.exists()
     job.change(delete=True).backs_up()
     assert not extra.exists()
+
+
+@only(Rsync, Rclone)
+@pytest.mark.parametrize("delete", [False, True])
+def test_a_mirror_keeps_the_files_that_a_truncated_source_replaces(job, subject, delete):
+    job.change(delete=delete).backs_up()
+    before = subject.items()
+    for name in before:
+        (subject.source / name).write_text("")
+    assert "bytes instead of" in job.run().warnings
+    kept = {file.read_text() for file in subject.destination.rglob("*.item*")}
+    assert kept >= set(before.values())
+    subject.add(10)
+    assert job.run().warnings == ""
 
 
 @only(Rclone)
@@ -452,6 +472,8 @@ def test_a_mariadb_dump_is_restored_whole_under_another_name(job, subject):
         "FOR EACH ROW SET NEW.n = NEW.n;"
         "CREATE TABLE files (content longblob);"
         "INSERT INTO files VALUES (repeat('x', 9000000)), (unhex('00ff0d0a5c27e2bf27f0'));"
+        "CREATE SEQUENCE ids; CREATE TABLE orders (id int DEFAULT nextval(ids));"
+        "INSERT INTO orders VALUES ();"
         "CREATE TABLE prices (n int) WITH SYSTEM VERSIONING;"
         "CREATE PROCEDURE tally() SELECT count(*) FROM items; ALTER DATABASE CHARACTER SET ascii;"
         "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL tally()"
