@@ -38,7 +38,9 @@ def may_be_empty(
     # Earlier releases did not record the location, so any edit may have changed it.
     is_edited = backup.updated_us > progress.through_us
     used = progress.location or UsedLocation(url="" if is_edited else found.url)
-    is_blank_disk = found.mount_point and found.mount_point == used.mount_point
+    is_blank_disk = found.mount_point and (
+        found.mount_point == used.mount_point or not progress.location
+    )
     if used.url != found.url or is_blank_disk:
         return True
     is_unmounted = used.mount_point and not found.mount_point

@@ -101,7 +101,7 @@ job:
         delete_extra_files() { mirror sync --ignore-existing --exclude-from=<(linked_contents); }
 
         restore_command() {
-          echo "mkdir restored && $(quoted rclone copy ${CONFIG_FILE:+--config "$CONFIG_FILE"} "$DESTINATION") :local,links:restored"
+          echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted rclone copy ${CONFIG_FILE:+--config "$CONFIG_FILE"} "$DESTINATION") :local,links:restored"
         }
 
         back_up

@@ -75,7 +75,7 @@ job:
             --filter='merge -' "$@" -- ./ "$DESTINATION/" < <(linked_contents | sed 's/^/protect /')
         }
 
-        # Unfinished files have a directory of their own, so that they can be told from the user's.
+        # Unfinished files have a directory of their own, which separates them from the user's.
         # partial_directory present|absent
         partial_directory() {
           local model status=0
@@ -108,7 +108,7 @@ job:
 
         differences() { mirror --dry-run --size-only --itemize-changes | sed -n 's/^[<>]f[^ ]* //p'; }
         delete_extra_files() { mirror --existing --ignore-existing --delete-after --verbose; }
-        restore_command() { echo "mkdir restored && $(quoted rsync -aHs "$DESTINATION/" restored)"; }
+        restore_command() { echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted rsync -aHs "$DESTINATION/" restored)"; }
 
         back_up
 ---

@@ -94,7 +94,7 @@ job:
           [ "$result" = ok ] || fail "The copy is damaged: $result"
         }
 
-        restore_command() { echo "mkdir restored && $(quoted cp "$copy" "restored/${DATABASE##*/}")"; }
+        restore_command() { echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted cp "$copy" "restored/${DATABASE##*/}")"; }
 
         back_up
 ---

@@ -88,7 +88,7 @@ job:
           if ((status > 0)); then judge_differences "$differences"; fi
         }
 
-        restore_command() { echo "mkdir restored && $(quoted tar -xpzf "$copy" -C restored)"; }
+        restore_command() { echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted tar -xpzf "$copy" -C restored)"; }
 
         back_up
 ---

@@ -2,7 +2,7 @@
 # Stores each copy as one file in DIRECTORY. A template sets `extension`, and defines `write_copy`,
 # which writes the file `partial`.
 umask 077
-cd "${DIRECTORY:?}" || fail "The backup directory $DIRECTORY cannot be opened. Check that it is mounted."
+cd "${DIRECTORY:?}" 2>/dev/null || fail "The backup directory $DIRECTORY cannot be opened. Check that it is mounted."
 require_mounted "$(pwd -P)"
 prefix=$PWD/${CHRONOS_JOB/\//+}
 partial=$PWD/.partial-$job_hash-$$

@@ -4,7 +4,7 @@ find_in_source() { find . -path ./lost+found -prune -o "$@" 2>/dev/null || true;
 
 # Enters the source, and sets `files` and `bytes`.
 measure_source() {
-  cd -P "${SOURCE:?}" || fail "$SOURCE cannot be opened. Check that its file system is mounted."
+  cd -P "${SOURCE:?}" 2>/dev/null || fail "$SOURCE cannot be opened. Check that its file system is mounted."
   case $(ls -A) in
     '' | lost+found) fail "$SOURCE is empty. Check that its file system is mounted." ;;
   esac

@@ -28,4 +28,4 @@ select_newest() {
   copy="snapshot $snapshot"
 }
 
-restore_command() { echo "mkdir restored && $(quoted restic --repo "$RESTIC_REPOSITORY" restore "$snapshot" --target restored)"; }
+restore_command() { echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted restic --repo "$RESTIC_REPOSITORY" restore "$snapshot" --target restored)"; }

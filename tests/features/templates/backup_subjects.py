@@ -1,4 +1,4 @@
-"""What each backup template backs up: an application's data, which a test can write and restore."""
+"""The application data of each backup template, which a test can write and restore."""
 
 from __future__ import annotations
 

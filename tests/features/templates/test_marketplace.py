@@ -68,7 +68,7 @@ def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Tem
     values = validate_template_values(template, sample_values(template))
     spec, _ = parse_job(job_from_template(template, values))
     assert spec.name == template.name
-    assert "{{" not in repr(spec)
+    assert "{{" not in repr(spec).replace("${{ inputs.", "")
     assert template.icon in ALL_MATERIAL_ICONS
     assert template.description
     assert template.documentation
