@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 from array import array
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
@@ -65,11 +64,12 @@ class LaterRuns:
 
     def read(self, chains: Sequence[Chain], data_dir: Path) -> None:
         """Read the restored chain and those after it, and list the runs in the data directory."""
-        with (data_dir / LATER_RUNS).open("w", encoding="utf-8", newline="") as file:
-            rows = csv.writer(file)
-            rows.writerow(LaterRun._fields)
+        from engine.history.export.csv_export import rows_to_csv  # imports PyArrow
+
+        with (data_dir / LATER_RUNS).open("wb") as file:
+            file.write(rows_to_csv([LaterRun._fields]))
             for run in self._runs(chains):
-                rows.writerow((*run[:-1], rfc3339(run.scheduled_time)))
+                file.write(rows_to_csv([(*run[:-1], rfc3339(run.scheduled_time))]))
                 self._counts[f"{run.namespace}/{run.job_name}"] += 1
                 has_succeeded = run.status == Status.SUCCESS
                 if is_repeat := run.trigger in (Trigger.BACKFILL, Trigger.REPLAY):
