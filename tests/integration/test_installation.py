@@ -25,7 +25,7 @@ pytestmark = pytest.mark.external
 
 USER_MODULES = ("analytics", "app", "data", "engine", "streamlit_app")
 USER_MODULE_SOURCE = "raise SystemExit('this is the module of a user')\n"
-PLAIN_BYTES_MAX = 40_500_000
+PLAIN_BYTES_MAX = 40_000_000
 SERVICE_TEST_SCRIPT = """
 from chronos_client import Service
 from chronos_client.testing import Clock
