@@ -15,6 +15,7 @@ from app.node.keyring import Keyring
 from app.node.leader_calls import LeaderClient
 from app.node.leadership_transfer import LeadershipTransfer
 from app.node.peers import Peers
+from app.node.ports import is_listening
 from app.node.preload import Preloader
 from engine.core.skewed_clock import SkewedClock
 from engine.history.queries.history import Queries
@@ -53,7 +54,9 @@ def open_node_membership(config: Config) -> StoredMembership:
 
         check_older_data(config)
     node = Member(cluster.raft.address, cluster.node_id)
-    return open_membership(folder, node, cluster.raft.peers, is_standby=cluster.standby)
+    return open_membership(
+        folder, node, cluster.raft.peers, is_standby=cluster.standby, is_listening=is_listening
+    )
 
 
 def _check_logins(config: Config) -> None:

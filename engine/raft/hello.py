@@ -8,7 +8,8 @@ from typing import Final
 import msgspec
 
 from engine.core.alarms import Alarm, AlarmCode
-from engine.raft.membership import JOIN_AGAIN, Membership
+from engine.raft.membership import JOIN_AGAIN, Membership, Move
+from engine.raft.terms import TermStart, have_forked
 
 _KEEP_DATA: Final = "to keep this node's data, stop that cluster and"
 _RECOVER: Final = "run chronos recover here"
@@ -24,7 +25,8 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_empty: whether its log has no entries.
         is_ready: whether it has all of the cluster's data.
         is_tentative: whether it is a cluster's only voter, but may yet give way to a rival.
-        up_since_us: since when at least one node with this log has been running.
+        member_id: the ID of its data directory. Earlier releases send none of the fields from here.
+        is_replacement: see `StoredMembership`, also for `moves`.
     """
 
     address: str
@@ -37,7 +39,12 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     is_ready: bool
     is_tentative: bool
     has_leader: bool
-    up_since_us: int = 0
+    member_id: str = ""
+    is_replacement: bool = False
+    moves: dict[str, Move] = {}
+    is_leader: bool = False
+    applied_index: int = 0
+    term_starts: tuple[TermStart, ...] = ()
 
     @property
     def log_id(self) -> str:
@@ -64,6 +71,29 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_enforced = self.committed.is_confirmed or other.committed.is_confirmed
         return self.log_id == other.log_id or not is_enforced
 
+    def is_displaced_in(self, membership: Membership) -> bool:
+        """Return whether another data directory has this node's address or its ID."""
+        member = membership.at(self.address)
+        if member and self.is_replacement:
+            return False
+        has_other_id = member is not None and member.assigned_id not in ("", self.member_id)
+        others = membership.without(self.address).members
+        return has_other_id or any(other.id == self.member_id for other in others)
+
+    def is_contradicted_by(self, other: Hello) -> bool:
+        """Return whether the other node's log proves that a disk has gone back in time."""
+        index = self.applied_index
+        if not (other.is_leader and other.term >= self.term):  # which has every committed entry
+            index = min(index, other.applied_index)
+        is_same_log = self.committed.is_confirmed and self.log_id == other.log_id
+        return is_same_log and have_forked(self.term_starts, other.term_starts, index)
+
+    def accepts(self, peer: Hello) -> bool:
+        """Return whether this node may exchange votes and entries with a peer."""
+        membership = self.latest if peer.address in self.latest.addresses else self.committed
+        is_refused = peer.is_displaced_in(membership) or self.is_contradicted_by(peer)
+        return self.shares_log(peer) and not is_refused
+
     def succeeds(self, other: Hello) -> bool:
         """Return whether this node's cluster was restored or recovered from the other's."""
         return other.log_id in self.committed.former_log_ids
@@ -84,12 +114,6 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_related = "" in own.former_log_ids or theirs.cluster_id in [*own.predecessors][:1]
         is_later = own.restored_us > theirs.restored_us and not other.succeeds(self)
         return self.succeeds(other) or (is_later and (is_related or self.shares_origin(other)))
-
-    def outlives(self, other: Hello) -> bool:
-        """Return whether this cluster kept running while the other node alone was restored."""
-        was_up = self.has_leader and 0 < self.up_since_us < other.committed.restored_us
-        is_member = other.address in self.latest.addresses
-        return was_up and is_member and other.supersedes(self) and len(other.latest.voters) == 1
 
 
 def should_adopt(own: Hello, peer: Hello) -> bool:
@@ -119,10 +143,14 @@ def find_exclusion(own: Hello, peer: Hello) -> str:
         and peer.committed not in (own.committed, own.latest)
     ):
         return f"has run alone from an outdated copy of its data: {JOIN_AGAIN}"
-    if peer.outlives(own) and not own.is_tentative:
-        return _rival_reason(own, peer, _RECOVER)
+    if peer.is_leader and not own.has_leader and own.is_contradicted_by(peer):
+        return (
+            f"has applied changes that the leader {peer.name} does not have, because nodes were "
+            f"started from older copies of their disks: {_KEEP_DATA} {_RECOVER}; "
+            f"otherwise {JOIN_AGAIN}"
+        )
     is_replaced = peer.supersedes(own) and peer.address in own.latest.addresses
-    if is_replaced and not (peer.is_tentative or own.is_empty or own.outlives(peer)):
+    if is_replaced and not (peer.is_tentative or own.is_empty):
         return (
             f"has the data of {own.cluster}, which a restore or recovery has replaced with "
             f"{peer.cluster}: {_KEEP_DATA} {_RECOVER}; otherwise {JOIN_AGAIN}"
@@ -134,7 +162,7 @@ def find_rival(own: Hello, peers: Collection[Hello]) -> str:
     """Return why a tentative node must not lead, or "" if no peer has a better claim."""
     for peer in _foreign(own, peers):
         if own.succeeds(peer):
-            is_rival = peer.has_leader
+            is_rival = peer.has_leader and not own.committed.is_recovered
         elif peer.is_tentative and not peer.has_leader:
             is_rival = not own.shares_origin(peer) or peer.address < own.address
         else:
@@ -156,6 +184,8 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
 
     The text follows the node's name, and has a remedy after its first colon.
     """
+    if own.is_displaced_in(own.committed):
+        return f"was replaced by another machine in {own.cluster}: stop it, or {JOIN_AGAIN}"
     if own.address not in own.committed.addresses:
         return f"was removed from {own.cluster}: stop it, or {JOIN_AGAIN}"
     for peer in _foreign(own, peers):
@@ -186,6 +216,14 @@ def conflict_alarms(own: Hello, peers: Collection[Hello]) -> Iterator[Alarm]:
             )
         )
     for peer in peers:
+        if own.is_contradicted_by(peer):
+            yield Alarm(
+                AlarmCode.FOREIGN_NODE,
+                f"{peer.name} has applied other changes than {own.name}, and is ignored: nodes "
+                "were started from older copies of their disks; run chronos recover on the node "
+                f"whose data is right, or stop the other and {JOIN_AGAIN}",
+                peer.address,
+            )
         member = own.latest.find(peer.name)
         is_candidate = peer.is_empty or peer.address in own.latest.addresses
         if is_candidate and member is not None and member.address != peer.address:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import hashlib
 import secrets
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -32,12 +33,26 @@ class Member(msgspec.Struct, frozen=True):
         name: its node ID.
         is_voter: False for a learner, which receives the log but is not part of the quorum.
         is_static: whether it came from `cluster.raft.peers`, and so leaves when that list omits it.
+        assigned_id: the ID of its data directory. A founding member, or one of an earlier release,
+            has none here until it moves, because its ID is derived from its address.
     """
 
     address: str
     name: str = ""
     is_voter: bool = True
     is_static: bool = True
+    assigned_id: str = ""
+
+    @property
+    def id(self) -> str:
+        return self.assigned_id or hashlib.sha256(self.address.encode()).hexdigest()[:16]
+
+
+class Move(NamedTuple):
+    """A member's new address. Of two moves, the one with the higher number is the later."""
+
+    number: int
+    address: str
 
 
 class Membership(msgspec.Struct, frozen=True, kw_only=True):
@@ -49,6 +64,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         predecessors: the clusters that this one was restored or recovered from, and when they
             diverged. "" stands for one of an older release.
         restored_us: when it was restored or recovered, or 0. Older resources are inherited.
+        is_recovered: whether `chronos recover` created it. It never gives way to its predecessor.
         requires_login: whether `chronos init` turned on logins. Backups lack that setting.
         sealed_secret: the Raft secret that it generated, encrypted with the cluster's keyring. A
             restored node needs it to recognize the old ones.
@@ -65,6 +81,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     cluster_id: str = ""
     predecessors: dict[str, int] = {}
     restored_us: int = 0
+    is_recovered: bool = False
     requires_login: bool = False
     sealed_secret: str = ""
     log_id: str = ""
@@ -88,6 +105,23 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     def find(self, node: str) -> Member | None:
         """Return the member with this name or address."""
         return next((m for m in self.members if node in (m.name, m.address)), None)
+
+    def at(self, address: str) -> Member | None:
+        return next((member for member in self.members if member.address == address), None)
+
+    def after(self, moves: Mapping[str, Move]) -> Membership:
+        """Return the membership with its members' present addresses, unless two would share one."""
+        if not moves:
+            return self
+        members = tuple(
+            # The other nodes' lists of peers may still have the old address.
+            replace(member, address=move.address, assigned_id=member.id, is_static=False)
+            if (move := moves.get(member.id))
+            else member
+            for member in self.members
+        )
+        moved = replace(self, members=members)
+        return moved if len(moved.addresses) == len(members) else self
 
     def without(self, address: str) -> Membership:
         return replace(self, members=tuple(m for m in self.members if m.address != address))
@@ -122,12 +156,30 @@ class StoredMembership(msgspec.Struct, frozen=True):
         address: the node that owns the data directory; "" until a restored one is started.
         exclusion: why this data must not be used again, except through a recovery.
         inode: that of the node's `raft` folder when it got this address. It differs in a copy.
+        assigned_id: the ID of this data directory; see `Member.assigned_id`.
+        is_replacement: whether it began empty at a member's address, and the committed membership
+            does not have its ID yet.
+        moves: the latest known move of each member, by ID. Moves spread through hellos, because
+            there is no leader to commit them when a majority has moved.
     """
 
     membership: Membership = Membership()
     address: str = ""
     exclusion: str = ""
     inode: int = 0
+    assigned_id: str = ""
+    is_replacement: bool = False
+    moves: dict[str, Move] = {}
+
+    @classmethod
+    def of(cls, membership: Membership, address: str) -> StoredMembership:
+        """Return the record of a node that has just been added."""
+        member = membership.at(address)
+        return cls(membership, address, assigned_id=member.assigned_id if member else "")
+
+    @property
+    def member_id(self) -> str:
+        return Member(self.address, assigned_id=self.assigned_id).id
 
 
 def new_identifier() -> str:
@@ -161,7 +213,12 @@ def write_membership(folder: Path, stored: StoredMembership) -> None:
 
 
 def open_membership(
-    folder: Path, node: Member, peers: Collection[str], *, is_standby: bool = False
+    folder: Path,
+    node: Member,
+    peers: Collection[str],
+    *,
+    is_standby: bool = False,
+    is_listening: Callable[[str], bool] = lambda _: False,
 ) -> StoredMembership:
     """Return the membership with which a node starts. A node without peers founds a cluster.
 
@@ -170,20 +227,30 @@ def open_membership(
     """
     stored = read_membership(folder)
     membership = stored.membership
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    inode = folder.stat().st_ino
     if not membership.version and peers:
         members = (node, *(Member(peer, peer) for peer in peers))
-        return replace(stored, membership=Membership(members=members), address=node.address)
+        return replace(
+            stored, membership=Membership(members=members), address=node.address, inode=inode
+        )
     has_moved = stored.address not in ("", node.address)
     if membership.voters - {stored.address} and (has_moved or is_standby):
+        may_move = (
+            not is_standby and stored.inode in (0, inode) and not is_listening(stored.address)
+        )
+        if may_move and (moved := _moved(stored, node.address)):
+            write_membership(folder, moved)
+            return moved
         attempt = f"at {node.address}" if has_moved else "on standby"
         raise MembershipError(
             f"{folder.parent} belongs to the node {stored.address} of the cluster "
             f"{membership.cluster_id}, which has other nodes, so it cannot be started {attempt}. "
+            "A member can move only with its original directory, to a free address, while nothing "
+            "listens at its old one. "
             "Start it as before, or give a new node an empty data directory. If the other nodes "
             "are lost, run chronos recover."
         )
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    inode = folder.stat().st_ino
     if not membership.version:
         membership = replace(
             membership.successor(), predecessors={}, former_log_ids=(), restored_us=0
@@ -196,8 +263,22 @@ def open_membership(
         # An older backup names no members, and at a new address a restored node may meet others.
         former = membership.former_members or ((node.address,) if membership.restored_us else ())
         membership = replace(membership, members=(node,), former_members=former)
+        stored = replace(stored, assigned_id="", is_replacement=False, moves={})
     inode = inode if has_moved else stored.inode or inode
     opened = replace(stored, membership=membership, address=node.address, inode=inode)
     if opened != stored:
         write_membership(folder, opened)
     return opened
+
+
+def _moved(stored: StoredMembership, address: str) -> StoredMembership | None:
+    """Return a member's record at a new address, or None if that is taken or it is no member."""
+    member_id, last = stored.member_id, stored.moves.get(stored.member_id)
+    moves = stored.moves | {member_id: Move(last.number + 1 if last else 1, address)}
+    membership = stored.membership.after(moves)
+    member = membership.at(address)
+    if member is None or member.id != member_id:
+        return None
+    return replace(
+        stored, membership=membership, address=address, assigned_id=member_id, moves=moves
+    )

@@ -57,10 +57,16 @@ def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
         return
     if not current.is_confirmed:
         yield current
+    # An earlier release would drop the IDs from the membership.
+    can_store_ids = any(member.assigned_id for member in current.members) or all(
+        address in hellos and hellos[address].member_id for address in current.addresses
+    )
     for member in current.members:
         hello = hellos.get(member.address)
         if hello is None or hello.log_id != leader.log_id:
             continue
+        if can_store_ids and hello.member_id not in ("", member.id):
+            yield current.with_member(replace(member, assigned_id=hello.member_id))
         if hello.is_ready and not member.is_voter:
             yield current.with_member(replace(member, is_voter=True))
         if hello.name != member.name and current.find(hello.name) is None:
@@ -110,7 +116,11 @@ def _changes_in_settings(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
         # A node that was removed by a command is still listed, and must stay removed.
         is_listed_again = hello.log_id == leader.log_id and address not in current.known_peers
         if (hello.is_empty or is_listed_again) and current.find(hello.name) is None:
-            added = current.with_member(Member(address, hello.name, is_voter=False))
+            learner = Member(address, hello.name, is_voter=False)
+            if learner.id in leader.moves:  # a member has taken this address's ID with it
+                member_id = new_identifier() if hello.is_empty else hello.member_id
+                learner = replace(learner, assigned_id=member_id)
+            added = current.with_member(learner)
             yield replace(added, known_peers=tuple(sorted({*current.known_peers, address})))
 
     in_use = current.addresses.union(*lists.values())

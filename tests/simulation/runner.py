@@ -15,6 +15,7 @@ from tests.simulation import handoffs, merging, owning, placing, workflow_edits,
 from tests.simulation.chains import world as chains
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
+from tests.simulation.raft_sim.identity import identity_world
 from tests.simulation.raft_sim.membership import ChangingWorld
 from tests.simulation.repairs import world as repairs
 
@@ -46,6 +47,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "chains": chains.broken_by,
     "edits": workflow_edits.broken_by,
     "raft": raft_broken_by,
+    "identity": partial(raft_broken_by, kind=identity_world),
     "membership": partial(raft_broken_by, kind=ChangingWorld),
     "placing": placing.broken_by,
     "owning": owning.broken_by,

@@ -11,8 +11,10 @@ from typing import Any
 import pysyncobj.syncobj
 import pytest
 
+from engine.raft.hello import Hello
 from engine.raft.pysync import disk
 from engine.raft.pysync.members import Members
+from tests.simulation.raft_sim.identity import ReturningWorld, RevertingWorld, identity_world
 from tests.simulation.raft_sim.membership import ChangingWorld
 from tests.simulation.raft_sim.world import World, broken_by, simulated
 
@@ -100,3 +102,21 @@ def test_changes_that_are_not_serialized_lose_a_commit(scratch: Any, monkeypatch
     monkeypatch.setattr(Members, "is_changing_members", lambda _: False)
     violations = (broken_by(seed, next(scratch), ChangingWorld) or "" for seed in range(300))
     assert any("committed entry" in text or "diverged at" in text for text in violations)
+
+
+def test_no_seed_with_reverted_replaced_or_moved_members_violates_an_invariant(scratch) -> None:
+    for seed in range(FIRST, FIRST + SEEDS):
+        violation = broken_by(seed, next(scratch), identity_world)
+        assert violation is None, f"python -m tests.simulation identity --seed {seed}"
+
+
+@pytest.mark.parametrize(
+    ("rule", "world", "symptom"),
+    [
+        ("is_contradicted_by", RevertingWorld, "a snapshot replaced entries"),
+        ("is_displaced_in", ReturningWorld, "diverged at"),
+    ],
+)
+def test_without_a_rule_of_identity_a_write_is_lost(rule, world, symptom, scratch, monkeypatch):
+    monkeypatch.setattr(Hello, rule, lambda *_: False)
+    assert any(symptom in (broken_by(seed, next(scratch), world) or "") for seed in range(300))

@@ -15,7 +15,7 @@ from app.writes.refused import Refused
 from engine.core.english import counted
 from engine.core.errors import NotReady
 from engine.model.runs.execution import Status
-from engine.raft.membership import Member, Membership, MembershipError
+from engine.raft.membership import Member, Membership, MembershipError, new_identifier
 from engine.raft.reconfiguration import NO_IDENTITY, quorum_refusal
 from engine.state.command_leases import is_node_command
 
@@ -32,6 +32,7 @@ class MemberChange(msgspec.Struct, frozen=True):
     address: str = ""
     replace: bool = False
     actor: str = ""
+    member_id: str = ""
 
 
 class MemberChanges:
@@ -43,7 +44,8 @@ class MemberChanges:
 
     async def add(self, name: str, address: str, *, replace: bool = False) -> Membership:
         """Add a learner. With `replace`, first remove dead members with its name or address."""
-        return await self._complete(MemberChange(name, address, replace))
+        member_id = new_identifier() if self._node.view.rules().assigns_member_ids else ""
+        return await self._complete(MemberChange(name, address, replace, member_id=member_id))
 
     async def remove(self, node: str, *, actor: str) -> Membership:
         """Remove the member with this name or Raft address."""
@@ -101,11 +103,19 @@ class MemberChanges:
         member = membership.find(change.node) or membership.find(change.address)
         if not change.address:
             return membership.without(member.address) if member else membership
-        newcomer = Member(change.address, change.node, is_voter=False, is_static=False)
+        newcomer = Member(
+            change.address,
+            change.node,
+            is_voter=False,
+            is_static=False,
+            assigned_id=change.member_id,
+        )
         if member is None:
             return membership.with_member(newcomer)
         if member == newcomer:
             return membership
+        if msgspec.structs.replace(member, assigned_id=change.member_id) == newcomer:
+            return membership.with_member(newcomer)  # an interrupted join is repeated
         taken = f"the cluster already has the node {member.name} at {member.address}"
         if member.name == self._node.id or self._is_connected(member):
             raise MembershipError(f"{taken}, which is running; choose another name and address")

@@ -64,6 +64,8 @@ def _recover(config: Config, *, force: bool) -> Membership:
                 "if they have lost their data"
             )
         known_peers = sorted({*raft.peers, *voters, *stored.membership.known_peers})
-        recovered = replace(stored.membership.successor(), known_peers=tuple(known_peers))
+        recovered = replace(
+            stored.membership.successor(), known_peers=tuple(known_peers), is_recovered=True
+        )
         write_membership(folder, StoredMembership(recovered))
     return recovered

@@ -221,12 +221,17 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     membership = msgspec.convert(offer.membership, Membership)
     is_member = (
         known.log_id == membership.log_id
-        and stored.address == config.cluster.raft.address
-        and stored.address in membership.addresses
+        and (stored.address == config.cluster.raft.address or not replace)
+        and (member := membership.at(stored.address)) is not None
+        and (member.assigned_id in ("", stored.member_id) or stored.is_replacement)
         and not stored.exclusion
     )
     if is_member and is_set_up:
         return config
+    if is_member:
+        from app.node.replication import open_node_membership  # slow to import
+
+        stored = open_node_membership(config)  # which checks and records a change of address
     has_log = any(path.suffix != ".tmp" for path in data_dir.glob("raft/*"))
     has_other_data = not is_member and (has_log or NAME in current)
     if has_other_data and not replace:
@@ -251,7 +256,7 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
         if not is_member:
             name, address = config.cluster.node_id, config.cluster.raft.address
             added = request_join(token, name=name, raft_address=address, replace=replace)
-            joined = StoredMembership(msgspec.convert(added.membership, Membership), address)
+            joined = StoredMembership.of(msgspec.convert(added.membership, Membership), address)
             if has_other_data:
                 _notify(f"the previous data is now in {datadir.set_aside(data_dir)}")
             write_membership(data_dir / "raft", joined)

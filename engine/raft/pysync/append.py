@@ -15,6 +15,7 @@ This fixes the following defects in PySyncObj:
 
 from __future__ import annotations
 
+import secrets
 from typing import Any
 
 from engine.raft.pysync.library import LEADER, SyncObj, now
@@ -49,7 +50,13 @@ class Append(SyncObj):  # type: ignore[misc]  # the library has no type hints
                     self._SyncObj__transport.send(node, self.add_stamp(node, message))
 
     def _SyncObj__onBecomeLeader(self) -> None:  # noqa: N802  # the library's name
-        super()._SyncObj__onBecomeLeader()
+        """Tag the term's first entry, and announce it before any follower gets an entry."""
+        with self.deferred_sending():
+            super()._SyncObj__onBecomeLeader()
+            no_op, index, term = self.journal[-1]
+            self.journal.deleteEntriesFrom(len(self.journal) - 1)
+            self.journal.add(no_op + secrets.token_bytes(4), index, term)
+            self._send_hellos()
         self.journal.sync()  # a single node commits its no-op in this same tick
 
     def _SyncObj__sendNextNodeIdx(  # noqa: N802  # the library's name

@@ -10,6 +10,8 @@ This fixes the following defects in PySyncObj:
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from engine.raft.pysync.append import Message
@@ -33,9 +35,15 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _checkCommandsToApply(self) -> None:  # noqa: N802  # the library's name
         if self.handing_over:
             return  # commands stay queued, and go to the next leader
+        with self.deferred_sending():
+            super()._checkCommandsToApply()
+
+    @contextmanager
+    def deferred_sending(self) -> Iterator[None]:
+        """Send the entries that are appended in this block together, at its end."""
         self._defer = True
         try:
-            super()._checkCommandsToApply()
+            yield
         finally:
             self._defer = False
         if self._owed:

@@ -20,6 +20,7 @@ from engine.raft.hello import (
     find_rival,
     should_adopt,
 )
+from engine.raft.membership import new_identifier
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import SyncObj, log, now
 from engine.raft.pysync.messages import hello_message
@@ -56,7 +57,6 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self.sent_hello: Hello | None = None
         self._review_at = self._repeat_at = self._first_review_at = 0.0
         self._may_lead = self._has_checked_rivals = False
-        self._up_since_us = self.time.now_us()
         super().__init__(*args, **kwargs)
 
     @property
@@ -75,8 +75,19 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             is_ready=self.has_caught_up and not self.obstacle and self.is_ready(),
             is_tentative=self.is_tentative,
             has_leader=self.recent_leader() is not None,
-            up_since_us=self._up_since_us,
+            member_id=self.stored.member_id,
+            is_replacement=self.stored.is_replacement,
+            moves=self.stored.moves,
+            is_leader=self._isLeader(),
+            applied_index=self.raftLastApplied,
+            term_starts=self.journal.term_starts,
         )
+
+    def begin_as_member(self, reason: str) -> None:
+        """Start with an empty log in an existing cluster, under a new ID unless a join gave one."""
+        self.begin_rejoin(reason)
+        if not self.stored.assigned_id:
+            self.stored = replace(self.stored, assigned_id=new_identifier(), is_replacement=True)
 
     def release(self) -> None:
         self.is_standby = False
@@ -96,6 +107,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         addresses = self.latest.addresses | self.committed.addresses | self.configured_peers
         if self.selfNode.id in self.committed.former_members:
             addresses.update(self.committed.former_members)
+        if self.hello().is_displaced_in(self.committed):
+            addresses = set()  # its links would replace those of the real member
         before, self._contacts = self._contacts, self.nodes_at(addresses)
         self._send_hellos()  # first, so that a removed node learns of its removal
         for node in before - self._contacts:
@@ -114,7 +127,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             for node, hello in self.greetings.items()
             if node.id in members
             and not self.stored.exclusion
-            and (own.shares_log(hello) if hello else not self.committed.is_confirmed)
+            and (own.accepts(hello) if hello else not self.committed.is_confirmed)
         }
 
     def _SyncObj__onNodeConnected(self, node: Any) -> None:  # noqa: N802  # the library's name
@@ -130,7 +143,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _send_hellos(self) -> None:
         """Send this node's hello if it has changed, and regularly as a sign of life."""
         own = self.hello()
-        has_changed, self.sent_hello = own != self.sent_hello, own
+        settled = replace(own, applied_index=0)
+        has_changed, self.sent_hello = settled != self.sent_hello, settled
         if has_changed or now() >= self._repeat_at:
             self._repeat_at = now() + self.conf.raftMinTimeout
             for node, hello in list(self.greetings.items()):
@@ -153,22 +167,29 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         own = self.hello()
         if self.stored.exclusion:
             return
+        if peer.log_id == own.log_id:
+            self._learn_moves(peer)
         if exclusion := find_exclusion(own, peer):
             self._store_membership(replace(self.stored, exclusion=exclusion))
-        elif should_adopt(own, peer):
+        elif should_adopt(own, peer) and not own.is_contradicted_by(peer):
             if own.is_empty and own.log_id != peer.log_id:
-                self.begin_rejoin(f"{peer.address} lists it as a member")
+                self.stored = replace(self.stored, assigned_id="", moves=peer.moves)
+                self.begin_as_member(f"{peer.address} lists it as a member")
             if peer.committed != self.latest:
                 self.step_down()  # its votes and acknowledgements came from other majorities
             self._commit_membership(peer.committed)
         is_follower = peer.address in self.latest.addresses and peer.log_id == own.log_id
-        if is_follower:
-            self._up_since_us = min(self._up_since_us, peer.up_since_us)
-        if self._isLeader() and is_follower and peer.term > own.term:
+        if self._isLeader() and is_follower and peer.term > own.term and own.accepts(peer):
             # It ignores this leader, and may never ask for its vote.
             self._SyncObj__setCurrentTerm(peer.term, None)
             self.step_down()
         self._admit_peers()
+
+    def _learn_moves(self, peer: Hello) -> None:
+        known = self.stored.moves
+        moves = known | {key: max(move, known.get(key, move)) for key, move in peer.moves.items()}
+        if moves != known:
+            self._store_membership(replace(self.stored, moves=moves))
 
     def receive_visit(self, peer: Hello) -> None:
         """Act on a hello that arrived outside of a link.

@@ -23,14 +23,16 @@ from io import BufferedRandom
 from pathlib import Path
 from typing import overload
 
+import msgspec
 import pysyncobj.syncobj
 from pysyncobj.journal import Journal as LibraryJournal
 
 from engine.raft.pysync import disk
-from engine.raft.pysync.library import MEMBERSHIP, Damaged, DiskFault, Entry, log
+from engine.raft.pysync.library import MEMBERSHIP, NO_OP, Damaged, DiskFault, Entry, log
+from engine.raft.terms import TERMS_MAX, TermStart
 
 _FRAME = struct.Struct("<II")  # length and CRC of the body
-_ENTRY, _CUT, _MARK, _COMMIT, _VOTE, _REJOIN = 1, 2, 3, 4, 5, 6
+_ENTRY, _CUT, _MARK, _COMMIT, _VOTE, _REJOIN, _TERMS = 1, 2, 3, 4, 5, 6, 7
 _ENTRY_HEAD = struct.Struct("<BQQ")  # kind, index, term
 _NUMBER = struct.Struct("<BQ")
 _MAGIC = b"chronos\x00"
@@ -67,6 +69,8 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         self.rejoining = False
         self.last_membership = b""
         """The command of the last membership entry, if the journal has one."""
+        self.term_starts: tuple[TermStart, ...] = ()
+        """The latest terms without a gap, including those whose entries were compacted."""
         self._entries: list[Entry] = []
         self._waiting: list[bytes] = []
         self._term, self._vote, self._commit, self._commit_written = 0, "", 1, 1
@@ -113,6 +117,8 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
             self._vote = body[_NUMBER.size :].decode()
         elif kind == _REJOIN:
             self.rejoining = bool(_NUMBER.unpack(body)[1])
+        elif kind == _TERMS:
+            self.term_starts = msgspec.msgpack.decode(body[1:], type=tuple[TermStart, ...])
 
     # Writing
 
@@ -160,6 +166,18 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         self._buffer_record(_ENTRY_HEAD.pack(_ENTRY, idx, term) + command)
         if command[:1] == MEMBERSHIP:
             self.last_membership = command
+        elif command[:1] == NO_OP:
+            self._find_term_starts(self._entries[-1:])
+
+    def _find_term_starts(self, tail: list[Entry]) -> None:
+        """Read the terms that start in the log's last entries again, and keep the earlier ones."""
+        starts = [start for start in self.term_starts if tail and start.first_index < tail[0][1]]
+        starts += [
+            TermStart(index, term, command[1:].hex())
+            for command, index, term in tail
+            if command[:1] == NO_OP
+        ]
+        self.term_starts = tuple(starts[-TERMS_MAX:])
 
     def _find_last_membership(self) -> None:
         commands = (entry[0] for entry in reversed(self._entries) if entry[0][:1] == MEMBERSHIP)
@@ -170,6 +188,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         if entryFrom < len(self._entries):
             self._buffer_record(_NUMBER.pack(_CUT, self._entries[entryFrom][1]))
             del self._entries[entryFrom:]
+            self._find_term_starts(self._entries[-1:])
             self._find_last_membership()
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803  # the library's name
@@ -183,6 +202,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
     def reset(self, entries: Iterable[Entry]) -> None:
         """Durably rewrite the journal with only `entries`, the term, vote and commit index."""
         retained = list(entries)
+        self._find_term_starts(retained)
         fresh = self.path.with_suffix(".new")
         self._failed = True
         with disk.writing(self.path), self.flushes.measure():
@@ -206,6 +226,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
     def _write_all(self, file: BufferedRandom, entries: list[Entry]) -> None:
         file.write(_record(_NUMBER.pack(_VOTE, self._term) + self._vote.encode()))
         file.write(_record(_NUMBER.pack(_REJOIN, self.rejoining)))
+        file.write(_record(bytes([_TERMS]) + msgspec.msgpack.encode(self.term_starts)))
         for command, index, term in entries:
             file.write(_record(_ENTRY_HEAD.pack(_ENTRY, index, term) + command))
         file.write(_record(_NUMBER.pack(_COMMIT, self._commit)))

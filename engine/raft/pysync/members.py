@@ -82,9 +82,14 @@ class Members(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _responding(self) -> dict[str, Hello]:
         """Return the hellos of this node and of the peers whose links are alive."""
         since = now() - 2 * self.conf.raftMaxTimeout
-        peers = {node.id: hello for node, hello in self.greetings.items() if hello is not None}
+        own = self.hello()
+        peers = {
+            node.id: hello
+            for node, hello in self.greetings.items()
+            if hello is not None and (hello.log_id != own.log_id or own.accepts(hello))
+        }
         alive = {address: peers[address] for address in peers if self.heard_at[address] > since}
-        return alive | {self.selfNode.id: self.hello()}
+        return alive | {self.selfNode.id: own}
 
     def _append_membership(self, wanted: Membership) -> None:
         if self.selfNode.id not in wanted.voters:
@@ -104,7 +109,7 @@ class Members(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _newer_membership(self, entry: bytes) -> Membership | None:
         """Decode a membership entry, unless it is outdated or precedes a recovery."""
-        membership = msgspec.json.decode(entry[1:], type=Membership)
+        membership = msgspec.json.decode(entry[1:], type=Membership).after(self.stored.moves)
         is_own = self.committed.log_id in ("", membership.log_id)
         return membership if is_own and membership.version > self.committed.version else None
 
@@ -115,6 +120,9 @@ class Members(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self._store_membership(replace(self.stored, membership=membership))
 
     def _store_membership(self, stored: StoredMembership) -> None:
+        stored = replace(stored, membership=stored.membership.after(stored.moves))
+        if any(member.id == stored.member_id for member in stored.membership.members):
+            stored = replace(stored, is_replacement=False)
         with disk.writing(self.folder):
             write_membership(self.folder, stored)
         self.stored = stored

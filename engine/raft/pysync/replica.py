@@ -9,6 +9,7 @@ from typing import IO, Any, Protocol
 from pysyncobj import SyncObjConf, SyncObjConsumer
 
 from engine.raft.cluster_time import ClusterTime
+from engine.raft.membership import write_membership
 from engine.raft.pysync.append import Append
 from engine.raft.pysync.apply import Apply
 from engine.raft.pysync.clocks import Clocks
@@ -141,7 +142,9 @@ class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Sn
         if not self._SyncObj__otherNodes:
             self._stand_at(0.0)  # a single node need not wait
         elif self.committed.version and self.journal.is_empty:
-            self.begin_rejoin("it is a member of an existing cluster")
+            self.begin_as_member("it is a member of an existing cluster")
+            write_membership(folder, self.stored)
+            self._update_links()
 
     def load(self, least: int) -> None:
         """Load the snapshot, if there is one. Call this before the first tick.

@@ -324,4 +324,7 @@ class Snapshots(SyncObj):  # type: ignore[misc]  # the library has no type hints
                 )
             if 0 <= position < len(entries) and entries[position][2] == last[2]:
                 return [prev, last, *entries[position + 1 :]]
+        # Only the leader knows the terms of the entries that this node skips.
+        leader = self.greetings.get(self._getLeader())
+        self.journal.term_starts = leader.term_starts if leader else ()
         return [prev, last]

@@ -14,6 +14,7 @@ from dataclasses import replace
 import httpx
 import pytest
 
+from engine.raft.membership import read_membership
 from tests.cluster.job_load import check_nothing_missed, remove_member, start_jobs
 from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, free_ports, job, target, wait_for
 
@@ -181,6 +182,61 @@ def test_a_member_returns_with_an_old_copy_of_its_disk(nodes, sink, tmp_path):
     wait_for(follower.start().healthy)
     assert job_names(follower) == {"j0", "new"}
     check_keeps_firing(sink)
+
+
+def test_a_majority_returns_with_old_copies_of_its_disks(nodes, sink, tmp_path):
+    *reverted, intact = nodes.nodes
+    copies = []
+    for node in reverted:
+        node.stop()
+        copies.append(shutil.copytree(node.data_dir, tmp_path / f"old-{node.name}"))
+        wait_for(node.start().healthy)
+    intact.request("POST", "/api/v1/jobs", json=job("lost", sink.url, enabled=False))
+    for node in nodes.nodes:
+        node.stop()
+    for node, copy in zip(reverted, copies, strict=True):
+        node.data_dir = copy
+        node.start()
+    wait_for(reverted[0].healthy)
+    reverted[0].request("POST", "/api/v1/jobs", json=job("new", sink.url, enabled=False))
+    wait_for_refusal(intact.start(), "older copies of their disks")
+    wait_for_alarm(reverted[0], "has applied other changes")
+    assert job_names(reverted[0]) == {"j0", "new"}
+
+    # A recovery wins, although the other nodes are running.
+    intact.stop()
+    chronos(intact, "recover", "--force").check_returncode()
+    wait_for(intact.start().healthy)
+    assert job_names(intact) == {"j0", "lost"}
+    for node in reverted:
+        wait_for_refusal(node, "a restore or recovery has replaced")
+
+
+def test_a_replaced_machine_returns(nodes, tmp_path):
+    follower = nodes.followers()[0]
+    follower.stop()
+    original, follower.data_dir = follower.data_dir, tmp_path / "replacement"
+    wait_for(follower.start().healthy)
+    wait_for(lambda: not read_membership(follower.data_dir / "raft").is_replacement)
+    follower.stop()
+    follower.data_dir = original
+    wait_for_refusal(follower.start(), "was replaced by another machine")
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_members_change_their_addresses(nodes, sink, count):
+    cluster_id, moving = nodes.leader().status()["cluster_id"], nodes.nodes[:count]
+    for node, port in zip(moving, free_ports(count), strict=True):
+        node.stop()
+        node.raft = f"127.0.0.1:{port}"
+    for node in moving:
+        node.peers = [other.raft for other in nodes.nodes if other is not node]
+        node.start()
+    for node in nodes.nodes:
+        wait_for_voters(node, 3)
+        assert (node.status()["cluster_id"], job_names(node)) == (cluster_id, {"j0"})
+    nodes.nodes[1].kill()
+    moving[0].request("POST", "/api/v1/jobs", json=job("new", sink.url, enabled=False))
 
 
 def test_a_disk_from_before_the_cluster_grew_returns(machines, tmp_path):

@@ -154,9 +154,7 @@ class Machine:
     def apply(self, index: int, raw: bytes) -> int:
         if index <= self.index:
             raise Broken(f"{self.name} applied entry {index} after {self.index}")
-        agreed = self.world.agreed.setdefault(index, raw)
-        if agreed != raw:
-            raise Broken(f"{self.name} diverged at {index}: {raw!r}, agreed {agreed!r}")
+        self.world.agree(self.name, index, raw)
         self.index = index
         self.log.append((index, raw))
         return index
@@ -167,8 +165,10 @@ class Machine:
     def restore(self, state: IO[bytes], index: int) -> None:
         if index < self.index:
             raise Broken(f"{self.name} was taken back from {self.index} to {index}")
-        self.log = msgspec.msgpack.decode(state.read(), type=list[tuple[int, bytes]])
-        self.index = index
+        log = msgspec.msgpack.decode(state.read(), type=list[tuple[int, bytes]])
+        if log[: len(self.log)] != self.log:
+            raise Broken(f"a snapshot replaced entries that {self.name} had applied")
+        self.log, self.index = log, index
 
 
 class World:
@@ -203,6 +203,10 @@ class World:
         self.sent = self.crashes = self.leases = self.lost_disks = 0
         for name in self.names:
             self.start(name)
+
+    def agree(self, name: str, index: int, raw: bytes) -> None:
+        if (agreed := self.agreed.setdefault(index, raw)) != raw:
+            raise Broken(f"{name} diverged at {index}: {raw!r}, agreed {agreed!r}")
 
     def pairs(self) -> list[tuple[str, str]]:
         return [(a, b) for a in self.names for b in self.names if a < b]
@@ -378,6 +382,10 @@ class World:
 
     def run(self, seconds: float = 12.0, calm: float = 40.0) -> None:
         """Inject faults for a while, heal the group and check that it recovers."""
+        self.suffer(seconds)
+        self.heal(calm)
+
+    def suffer(self, seconds: float) -> None:
         end = self.clock[0] + seconds
         while self.clock[0] < end:
             self.hurt()
@@ -385,7 +393,6 @@ class World:
                 for _ in range(self.rng.choice((1, 1, 5))):
                     self.propose(self.rng.choice(list(self.replicas)))
             self.step(self.rng.choice((0.005, 0.02, 0.05)), smooth=False)
-        self.heal(calm)
 
     def heal(self, calm: float) -> None:
         self.blocked.clear()
