@@ -9,7 +9,7 @@ import contextlib
 import gc
 import json
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Final
 
@@ -21,7 +21,7 @@ from app.cli.cluster import cluster
 from app.cli.console import console
 from app.cli.parameters import hide_types_of_flags
 from app.cli.version import VersionOption
-from app.config.generated import nested
+from app.config.generated import CA_KEY, NODE_CERTIFICATE, nested
 from app.config.load import FOREVER, Config, load_config
 from app.feature import builtin_features, failed_parts, failure_cause
 from app.node.terminal_libraries import skip_terminal_libraries
@@ -129,7 +129,7 @@ def serve(
         cluster = flags.setdefault("cluster", {})
         cluster["standby"] = True
         cluster.setdefault("raft", {})["peers"] = []
-    settings = _load(config, flags)
+    settings = _load(config, flags, _issue_missing_certificate)
     # Import the node's many modules only here, so that checking settings stays fast. These objects
     # live as long as the process, and garbage collection among them would take a quarter of the
     # start-up time.
@@ -290,9 +290,21 @@ def _flags(
     )
 
 
-def _load(path: Path | None, flags: Mapping[str, Any]) -> Config:
+def _issue_missing_certificate(config: Config) -> None:
+    path = config.cluster.data_dir / NODE_CERTIFICATE
+    with report_errors():
+        is_missing = config.server.http.tls.cert_file == path and not path.exists()
+        if is_missing and (config.cluster.data_dir / CA_KEY).exists():
+            from app.config.certificates import renew_certificate  # slow to import
+
+            renew_certificate(config)
+
+
+def _load(
+    path: Path | None, flags: Mapping[str, Any], prepare: Callable[[Config], None] | None = None
+) -> Config:
     try:
-        return load_config(path, flags)
+        return load_config(path, flags, prepare=prepare)
     except InvalidDocument as error:
         for problem in error.problems:
             typer.echo(f"chronos: {problem}", err=True)

@@ -145,10 +145,8 @@ def registration(config: Config) -> RegisterNode:
     )
 
 
-def peer_tokens(config: Config) -> tuple[str, ...]:
-    """Return the tokens that authenticate nodes to each other, newest first."""
-    raft = config.cluster.raft
-    secrets = [raft.secret, *filter(None, [raft.previous_secret])]
+def peer_tokens(*secrets: str) -> tuple[str, ...]:
+    """Return the tokens that authenticate nodes to each other, one for each Raft secret."""
     return tuple(
         hmac.new(secret.encode(), b"chronos history", hashlib.sha256).hexdigest()
         for secret in secrets

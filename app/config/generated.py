@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -25,7 +26,10 @@ CA_KEY: Final = f"{FOLDER}/ca.key"
 NODE_CERTIFICATE: Final = f"{FOLDER}/node.pem"
 """The node's certificate and key, in one file so that a renewal replaces both atomically."""
 CERTIFICATE_KEYS: Final = ("server.http.tls.cert_file", "server.http.tls.key_file")
+SECRET: Final = "cluster.raft.secret"  # a setting's name
+PREVIOUS_SECRET: Final = "cluster.raft.previous_secret"
 COMMAND_MODES: Final = "dispatcher.commands.modes"
+_UPDATE_LOCK: Final = threading.Lock()
 
 
 def read_generated(path: Path) -> dict[str, Any]:
@@ -51,6 +55,18 @@ def write_generated(path: Path, content: str | Mapping[str, Any]) -> None:
     temporary = path.with_suffix(f".{os.getpid()}.tmp")  # several joins can share a home folder
     with open_atomically(path, temporary=temporary, fsync=True, private=True) as file:
         file.write(text.encode())
+
+
+def update_generated(data_dir: Path, changes: Mapping[str, Any]) -> None:
+    """Change some of a data directory's generated settings. None removes a setting."""
+    with _UPDATE_LOCK:
+        stored = read_generated(data_dir / SETTINGS)
+        if (updated := with_changes(stored, changes)) != stored:
+            write_generated(data_dir / SETTINGS, updated)
+
+
+def with_changes(settings: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in {**settings, **changes}.items() if value is not None}
 
 
 def generated_settings(data_dir: Path) -> dict[str, Any]:

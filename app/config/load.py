@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import difflib
 import os
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -37,7 +37,7 @@ from app.config.checks import find_setting_conflicts, with_default_auth
 from app.config.environment import client_environment, has_node_url
 from app.config.generated import generated_settings, nested
 from app.config.node import PREFIX, Config
-from app.config.section import Section, is_plain_list
+from app.config.section import Section, is_plain_list, setting_paths
 from app.config.sections import (
     AnalyticsSettings,
     ClusterSettings,
@@ -182,6 +182,7 @@ def load_config(
     *,
     generated: Mapping[str, Any] | None = None,
     may_lack: Collection[str] = (),
+    prepare: Callable[[Config], None] | None = None,
 ) -> Config:
     """Load and validate a node's settings.
 
@@ -190,6 +191,7 @@ def load_config(
         flags: overrides nested like the YAML, such as `{"cluster": {"node_id": "chronos-2"}}`.
         generated: settings with dotted keys to use instead of those in the data directory.
         may_lack: the keys of required settings that the caller is about to generate.
+        prepare: creates files that the settings name, before those files are checked.
 
     Raises:
         InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
@@ -225,11 +227,13 @@ def load_config(
     except SettingsError as error:
         problems.append(Problem("environment", str(error), "see docs/reference/configuration.md"))
     else:
-        config = with_default_auth(config).read_from(path)
+        config = with_default_auth(config).read_from(path, flags)
         completed = {
             name: section.with_environment(os.environ) for name, section in config.sections.items()
         }
         config = config.model_copy(update=completed)
+        if prepare:
+            prepare(config)
         problems += [
             problem
             for problem in find_setting_conflicts(config)
@@ -237,6 +241,16 @@ def load_config(
         ]
     InvalidDocument.raise_if_any(problems)
     return config
+
+
+def parse_sections(settings: Mapping[str, Any]) -> Iterator[tuple[str, Section]]:
+    """Yield the named sections of settings with dotted keys, or raise `InvalidDocument`."""
+    for name, values in nested(settings).items():
+        try:
+            yield name, _section_models(Config)[name].model_validate(values)
+        except ValidationError as error:
+            details = ({**detail, "loc": (name, *detail["loc"])} for detail in error.errors())
+            raise InvalidDocument([_problem(Config, detail) for detail in details]) from None
 
 
 def _generated_layer(
@@ -340,19 +354,6 @@ def _stray_environment(model: type[Config]) -> list[Problem]:
         if section not in sections:
             problems.append(Problem(name, "is not a known setting", _suggest(section, sections)))
     return problems
-
-
-def setting_paths(
-    model: type[BaseModel], within: tuple[str, ...] = ()
-) -> Iterator[tuple[str, ...]]:
-    """Yield the path of every setting, using the keys that users write."""
-    for name, field in model.model_fields.items():
-        path = (*within, field.alias or name)
-        section = field.annotation
-        if isinstance(section, type) and issubclass(section, BaseModel):
-            yield from setting_paths(section, path)
-        else:
-            yield path
 
 
 def _problem(model: type[Config], error: Any) -> Problem:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from pydantic import PrivateAttr
 from pydantic_settings import BaseSettings, SettingsConfigDict
@@ -52,6 +53,12 @@ class Config(BaseSettings):
     auth: AuthSettings = AuthSettings()
     notifications: NotificationSettings = NotificationSettings()
     _file: Path | None = PrivateAttr(None)
+    _flags: Mapping[str, Any] | None = PrivateAttr(None)
+
+    @property
+    def flags(self) -> Mapping[str, Any] | None:
+        """The command-line flags that the settings were read with."""
+        return self._flags
 
     @property
     def file(self) -> Path | None:
@@ -69,8 +76,8 @@ class Config(BaseSettings):
                 return value
         raise LookupError(f"no feature declares the settings {model.__name__}")
 
-    def read_from(self, file: Path | None) -> Config:
-        """Return a copy of the settings that records the file they were read from."""
+    def read_from(self, file: Path | None, flags: Mapping[str, Any] | None = None) -> Config:
+        """Return a copy of the settings that records where they were read from."""
         config = self.model_copy()
-        config._file = file
+        config._file, config._flags = file, flags
         return config

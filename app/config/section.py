@@ -29,6 +29,19 @@ def is_plain_list(field: FieldInfo) -> bool:
     return is_list and NoDecode not in field.metadata and not any(map(_is_nested, get_args(kind)))
 
 
+def setting_paths(
+    model: type[BaseModel], within: tuple[str, ...] = ()
+) -> Iterator[tuple[str, ...]]:
+    """Yield the path of every setting, using the keys that users write."""
+    for name, field in model.model_fields.items():
+        path = (*within, field.alias or name)
+        section = field.annotation
+        if isinstance(section, type) and issubclass(section, BaseModel):
+            yield from setting_paths(section, path)
+        else:
+            yield path
+
+
 def _is_nested(kind: Any) -> bool:
     kind = get_origin(kind) or kind
     is_container = isinstance(kind, type) and issubclass(kind, BaseModel | Collection)

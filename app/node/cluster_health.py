@@ -50,6 +50,7 @@ class ClusterHealth:
             *health.peer_clock_alarms(node.raft.status(), view),
             *health.time_alarm(now_us, view.now_us),
             *runs,
+            *node.settings.alarms,
             *health.suspension_alarms(view),
             *health.limit_alarms(view),
             *health.calendar_alarms(view, namespaces, now_us),

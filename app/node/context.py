@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -47,6 +47,7 @@ class NodeContext:
         epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
         level: returns the log format level that every member understands.
         peer_tokens: the tokens with which the nodes of the cluster authenticate to each other.
+            A rotation changes them, so do not copy them.
         hooks: where built-in features take part in writes, dispatch, start-up and shutdown.
         sandbox: runs users' SQL.
         silence: while it is set, the API does not respond. Chaos experiments set it.
@@ -64,7 +65,7 @@ class NodeContext:
     level: Callable[[], int]
     is_standby: Callable[[], bool]
     peers: Peers
-    peer_tokens: tuple[str, ...]
+    peer_tokens: Sequence[str]
     leader: LeaderClient
     control: NodeControl
     tasks: TaskMonitor

@@ -46,7 +46,7 @@ class Control:
     """
 
     config: Config
-    tokens: tuple[str, ...]
+    tokens: list[str]
     started_us: int
     clock: Clock
     raft: RaftNode
@@ -121,6 +121,7 @@ class Control:
             self._progress_report(),
             alarms=self.health.shared_alarms(),
             feature_alarms=self.health.shared_feature_alarms(),
+            settings=self.health.node.settings.report(),
         )
 
     def _progress_report(self) -> NodeReport:
@@ -186,4 +187,4 @@ class Control:
         return self.history.export_range(after, upto, schema=schema)
 
     def peer_tokens(self) -> tuple[str, ...]:
-        return self.tokens
+        return tuple(self.tokens)

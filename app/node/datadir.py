@@ -32,6 +32,9 @@ MANIFEST: Final = "manifest.json"
 FORMAT: Final = 1
 KEYS: Final = "secrets.key"
 """File with the key that decrypts the secrets in the Raft log. Backups leave it out."""
+JOIN_FOR_SETTINGS: Final = (
+    "run chronos token on another node, and then chronos join TOKEN with this data directory"
+)
 ADMIN_PASSWORD: Final = "admin-password"  # a file name
 """File with the first administrator's password. Backups leave it out."""
 AUDIT_ALARM: Final = "audit-alarm"

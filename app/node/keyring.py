@@ -76,7 +76,7 @@ class Keyring:
         self._path = path
         self._peers = peers
         self._peer_count = others
-        self._wraps = [_transport_cipher(secret) for secret in secrets]
+        self._secrets = secrets
         self._tokens = tokens
         self._keys = _read(path)
         self._is_shared = False
@@ -106,7 +106,7 @@ class Keyring:
         Raises:
             KeyringError: this node lacks the key, or the value was encrypted with another label.
         """
-        text = self._decrypt(sealed, label)
+        text = self.decrypt(sealed, label)
         self.on_open(label)
         return text
 
@@ -122,7 +122,7 @@ class Keyring:
 
     def reencrypt(self, sealed: str, label: str) -> str:
         """Encrypt a stored value with the active key. This does not count as a use of it."""
-        return self.seal(self._decrypt(sealed, label), label)
+        return self.seal(self.decrypt(sealed, label), label)
 
     def _key_to(self, purpose: str) -> tuple[str, bytes]:
         name = self._active_name()
@@ -133,7 +133,8 @@ class Keyring:
     def _active_name(self) -> str:
         return self.active_key() or next(iter(self._keys), "")
 
-    def _decrypt(self, sealed: str, label: str) -> str:
+    def decrypt(self, sealed: str, label: str) -> str:
+        """Like `open`, but without recording a use of the value."""
         name, _, text = sealed.partition(".")
         key = self._keys.get(name)
         if key is None:
@@ -271,8 +272,8 @@ class Keyring:
         """Return all encryption keys, encrypted for a peer, or empty bytes if there are none."""
         if not self._keys:
             return b""
-        nonce = os.urandom(NONCE_BYTES)
-        return nonce + self._wraps[0].encrypt(nonce, _serialize_keys(self._keys).encode(), None)
+        nonce, wrap = os.urandom(NONCE_BYTES), _transport_cipher(self._secrets[0])
+        return nonce + wrap.encrypt(nonce, _serialize_keys(self._keys).encode(), None)
 
     def import_keys(self, data: bytes) -> None:
         """Decrypt and store the keys that a peer sent.
@@ -280,7 +281,7 @@ class Keyring:
         Raises:
             KeyringError: the peer does not have this cluster's shared secret.
         """
-        for wrap in self._wraps:
+        for wrap in map(_transport_cipher, self._secrets):
             try:
                 text = wrap.decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], None)
             except InvalidTag:

@@ -8,12 +8,13 @@ from typing import Final
 from app.auth.audit_events import AccessAuditor, AccessEvent
 from app.config.component_settings import peer_tokens, raft_config, retention
 from app.config.node import Config
-from app.node.datadir import KEYS
+from app.node.datadir import JOIN_FOR_SETTINGS, KEYS
 from app.node.event_stream import LiveHub
 from app.node.history_feed import HistoryFeed
 from app.node.keyring import Keyring
 from app.node.leader_calls import LeaderClient
 from app.node.leadership_transfer import LeadershipTransfer
+from app.node.node_settings import NodeSettings
 from app.node.peers import Peers
 from app.node.ports import is_listening
 from app.node.preload import Preloader
@@ -63,10 +64,14 @@ def _check_logins(config: Config) -> None:
     """Refuse to serve a cluster of `chronos init` openly just because its settings are missing."""
     data_dir, auth = config.cluster.data_dir, config.auth
     is_open_by_default = auth.type == "none" and "type" not in auth.model_fields_set
-    if is_open_by_default and read_membership(data_dir / "raft").membership.requires_login:
+    if (
+        is_open_by_default
+        and (known := read_membership(data_dir / "raft").membership).requires_login
+    ):
+        init = f"run chronos init --no-start --data-dir {data_dir}"
         raise MembershipError(
-            "this data belongs to a cluster with TLS and logins, whose settings are missing; run "
-            f"chronos init --no-start --data-dir {data_dir}, or set auth.type yourself"
+            "this data belongs to a cluster with TLS and logins, whose settings are missing; "
+            f"{JOIN_FOR_SETTINGS if len(known.members) > 1 else init}, or set auth.type yourself"
         )
 
 
@@ -100,7 +105,11 @@ class Replication:
         self.machine_clock = clock
         self.epoch = epoch
         self.id = cluster.node_id
-        self.tokens = tokens = peer_tokens(config) if others or raft.peers or raft.secret else ()
+        self.settings = NodeSettings(config)
+        secrets = self.settings.secrets
+        self.tokens = tokens = (
+            [*peer_tokens(*secrets)] if others or raft.peers or raft.secret else []
+        )
         self.export_dir = cluster.data_dir / "export"
         self.clock = ClusterTime(clock, raft.address, others)
 
@@ -151,13 +160,18 @@ class Replication:
             cluster.data_dir / KEYS,
             peers=self.peers.urls,
             others=self.peer_count,
-            secrets=(raft.secret, *filter(None, [raft.previous_secret])),
+            secrets=secrets,
             tokens=tokens,
         )
         view.cipher = self.keyring
         self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
         self.keyring.active_key = view.active_key
         self.keyring.on_open = self.attempts.use
+
+    def set_secrets(self, secrets: list[str]) -> None:
+        """Replace the Raft secrets. The node's parts share both lists, so they change in place."""
+        self.raft.set_secrets(*secrets)
+        self.settings.secrets[:], self.tokens[:] = secrets, peer_tokens(*secrets)
 
     def level(self) -> int:
         """Return the newest Raft log format version that every node understands."""

@@ -11,6 +11,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 from app.node.leader_calls import call_node
+from app.node.node_settings import SettingsReport
 from app.writes.refused import Refused
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.lazy_imports import httpx
@@ -37,6 +38,7 @@ class NodeReport(msgspec.Struct, frozen=True):
         alarms: its own alarms, except those of its tasks, which 0.1.3 would show twice.
         feature_alarms: the alarms of its features, as a reader of all namespaces sees them.
         lags: on the leader, how many log entries each member lacks, by Raft address.
+        settings: the settings that it runs with. Chronos 0.1.3 reports none.
     """
 
     failing_tasks: list[TaskStatus]
@@ -44,6 +46,7 @@ class NodeReport(msgspec.Struct, frozen=True):
     alarms: tuple[Alarm, ...] = ()
     feature_alarms: tuple[Alarm, ...] = ()
     lags: dict[str, int] = {}
+    settings: SettingsReport | None = None
 
 
 class TaskMonitor(Collector):

@@ -49,6 +49,8 @@ class AlarmCode(StrEnum):
     TASK_FAILED = "task_failed", "monitoring/health-checks#background-tasks"
     TASK_ITEMS_FAILING = "task_items_failing", "monitoring/health-checks#background-tasks"
     FEATURE_FAILED = "feature_failed", f"{_HELP}#nodes-and-clocks"
+    RESTART_NEEDED = "restart_needed", f"{_HELP}#nodes-and-clocks"
+    SETTINGS_DIFFER = "settings_differ", f"{_HELP}#nodes-and-clocks"
     # Disks and history
     DISK_FAILED = "disk_failed", "operations/recovery#disk-failures"
     DISK_ALMOST_FULL = "disk_almost_full", f"{_HELP}#disks-and-history"

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.kinds import KINDS
+from engine.model.resource import CLUSTER_SETTINGS
 
 
 class Visibility(NamedTuple):
@@ -54,7 +55,11 @@ def visibility_of(access: Access) -> Visibility:
         access.namespaces_with("job:read"),
         access.namespaces_with("execution:read"),
         access.namespaces_with("admin:audit"),
-        (*resources, ("", access.namespaces_with(""))),
+        (
+            *resources,
+            (CLUSTER_SETTINGS, access.namespaces_with("admin:cluster")),
+            ("", access.namespaces_with("")),
+        ),
     )
 
 

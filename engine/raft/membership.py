@@ -6,7 +6,7 @@ import hashlib
 import secrets
 from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -66,8 +66,10 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         restored_us: when it was restored or recovered, or 0. Older resources are inherited.
         is_recovered: whether `chronos recover` created it. It never gives way to its predecessor.
         requires_login: whether `chronos init` turned on logins. Backups lack that setting.
-        sealed_secret: the Raft secret that it generated, encrypted with the cluster's keyring. A
+        sealed_secret: the current Raft secret, encrypted with the cluster's keyring. A
             restored node needs it to recognize the old ones.
+        rotation: the step that every member must take next, while that secret is being replaced.
+        sealed_next_secret: its replacement, until every member accepts it.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
             ID, and when a single node changes its address, because that node may be a copy.
         former_log_ids: the logs that this one continues; "" stands for one of an older release.
@@ -84,6 +86,8 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     is_recovered: bool = False
     requires_login: bool = False
     sealed_secret: str = ""
+    rotation: Literal["", "accept", "use", "forget"] = ""
+    sealed_next_secret: str = ""
     log_id: str = ""
     former_log_ids: tuple[str, ...] = ()
     former_members: tuple[str, ...] = ()

@@ -122,6 +122,7 @@ class Rules:
         self.has_trial_claims: Final = level >= 6
         self.keeps_behavior_of_stored_jobs: Final = level >= 6
         self.knows_machines: Final = level >= 6
+        self.shares_settings: Final = level >= 6
         self.assigns_member_ids: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6

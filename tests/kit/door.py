@@ -33,6 +33,7 @@ from app.node.features import set_up_features
 from app.node.health import HealthProblem
 from app.node.hooks import NodeHooks, call_all
 from app.node.keyring import Keyring
+from app.node.node_settings import NodeSettings
 from app.node.peers import Peers
 from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
@@ -199,6 +200,7 @@ class Door:
             accounts=Accounts(callers, self.keyring, self.clock),
             replication=SimpleNamespace(
                 machine_clock=self.clock,
+                settings=NodeSettings(self.config),
                 replica=self.replica,
                 queries=self.queries,
                 live=self.live,

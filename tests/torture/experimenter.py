@@ -23,7 +23,6 @@ from collections import Counter
 from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import httpx
@@ -131,8 +130,7 @@ class Tally:
 
 def kill_controllers(node: Node, tally: Tally, dice: random.Random) -> None:
     """Repeatedly start a fault controller and kill it at a random moment."""
-    raft = SimpleNamespace(peers=node.peers, secret=SECRET, previous_secret=None)
-    (token,) = peer_tokens(SimpleNamespace(cluster=SimpleNamespace(raft=raft)))
+    (token,) = peer_tokens(SECRET)
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
         kind = dice.choice(RENEWED_FAULTS)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Final
 
 import structlog
@@ -49,7 +49,7 @@ class NodeConnection:
 
 
 async def stay_connected(
-    url: str, path: str, token: str, serve: Callable[[NodeConnection], Awaitable[None]]
+    url: str, path: str, tokens: Sequence[str], serve: Callable[[NodeConnection], Awaitable[None]]
 ) -> None:
     """Connect to another node's collaboration room, and reconnect with backoff until cancelled."""
     verify: ssl.SSLContext = peer_client_options(url)["verify"]
@@ -58,7 +58,7 @@ async def stay_connected(
         try:
             async with connect(
                 url.replace("http", "ws", 1) + path,
-                additional_headers={PEER_HEADER: token},
+                additional_headers={PEER_HEADER: tokens[0]},
                 ssl=verify if url.startswith("https") else None,
                 proxy=None,
                 max_size=FRAME_MAX,

@@ -128,7 +128,7 @@ class Rooms:
             member = Member(None, may_write=True)
             return self.serve(name, member, connection, is_kept=is_kept)
 
-        await stay_connected(url, f"/internal/rooms/{quote(name)}", self._tokens[0], serve)
+        await stay_connected(url, f"/internal/rooms/{quote(name)}", self._tokens, serve)
 
     def _draft_file(self, name: str) -> DraftFile:
         digest = hashlib.sha256(name.encode()).hexdigest()[:40]

@@ -17,21 +17,23 @@ def _is_generated(config: Config) -> bool:
 
 
 FEATURE = Feature(
-    requires=("cluster", "workers"),
+    requires=("cluster", "cluster_settings", "workers"),
     routes=(
         Routes("api:router", under=("/api/v1/cluster/tokens",)),
         Routes("join_api:router", under=("/internal/join", "/ca.crt")),
+        Routes("local_api:router", under=("/internal/local",)),
     ),
-    # A join request is signed with its token, and the CA's certificate is public.
-    public_paths=("/internal/join", "/ca.crt"),
+    # A join request is signed with its token, and the CA's certificate is public. A local request
+    # is a file in the data directory.
+    public_paths=("/internal/join", "/internal/local", "/ca.crt"),
     commands=(
         Command("cluster token", "cli:app"),
         Command("cluster join", "cli:join"),
         Command("cluster trust", "cli:trust"),
     ),
     services=(
-        Service("certificate", "certificates:Renewal", "every node", _is_generated),
+        Service("certificate", "renewal:Renewal", "every node", _is_generated),
         Service("welcome", "welcome:Welcome", "every node", _is_generated, may_return=True),
     ),
-    server_commands=("server_cli:init", "server_cli:join"),
+    server_commands=("server_cli:init", "server_cli:join", "local_cli:password", "local_cli:token"),
 )

@@ -15,10 +15,12 @@ from app.api.problems import invalid
 from app.api.routing import TypedRoute
 from app.auth.audit_events import AccessEvent
 from app.auth.keys import HASHES
-from app.config.generated import CA_KEY
+from app.config.certificates import generated_ca
+from app.config.generated import CA_KEY, with_changes
+from app.config.inheritance import inherited_settings
 from app.features.cluster.members import MemberChanges
-from app.features.setup.certificates import generated_ca
-from app.features.setup.inheritance import inherited_settings
+from app.features.cluster_settings.record import read_values, stored_record
+from app.features.cluster_settings.rotation import secret_settings
 from app.features.setup.protocol import PATH, SIGNATURE, JoinRequest, JoinResponse, Token
 from app.features.setup.tokens import node_urls, open_token, valid_tokens
 from app.node.context import NodeContext
@@ -94,13 +96,16 @@ async def _admit_node(node: NodeContext, join: JoinRequest, actor: Caller) -> Jo
     node.replication.attempts.note(AccessEvent(action, str(actor), actor.address, join.name))
     response = _public_response(node)
     settings, local_settings = inherited_settings(node.config)
+    changes_since_start = await read_values(node, stored_record(node)) | secret_settings(
+        *node.replication.settings.secrets
+    )
     return msgspec.structs.replace(
         response,
         caller_host=actor.address,
         ca_key=(node.data_dir / CA_KEY).read_text("ascii") if response.ca_certificate else "",
         keyring=(node.data_dir / KEYS).read_text("ascii"),
         membership=membership,
-        settings=settings,
+        settings=with_changes(settings, changes_since_start),
         local_settings=local_settings,
     )
 

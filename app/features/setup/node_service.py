@@ -9,9 +9,9 @@ import shlex
 import typer
 
 from app.cli.logins import save_default_url
+from app.config.certificates import renew_certificate
 from app.config.environment import machine_name
 from app.config.generated import CA_KEY, read_generated, write_generated
-from app.features.setup.certificates import renew_certificate
 from app.features.setup.node_setup import NodeOptions, check_other_cluster, init_node, join_node
 from app.features.setup.protocol import Token
 from app.features.setup.systemd import SystemService, system_path

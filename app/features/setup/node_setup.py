@@ -18,18 +18,20 @@ import typer
 
 from app.client.connection import authority_file, save_authority
 from app.config import generated
+from app.config.certificates import create_ca, renew_certificate
 from app.config.environment import is_typed_by_user, machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
     COMMAND_MODES,
+    PREVIOUS_SECRET,
+    SECRET,
     nested,
     read_generated,
     write_generated,
 )
+from app.config.inheritance import explicit_settings, inherited_settings
 from app.config.load import Config, is_loopback, load_config, split_address
-from app.features.setup.certificates import create_ca, renew_certificate
 from app.features.setup.client import request_join
-from app.features.setup.inheritance import explicit_settings, inherited_settings
 from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.node import datadir
 from app.node.keyring import Keyring, KeyringError
@@ -42,7 +44,6 @@ from engine.raft.membership import (
     write_membership,
 )
 
-SECRET: Final = "cluster.raft.secret"  # a setting's name
 NAME: Final = "cluster.node_id"
 HTTP: Final = "server.http.address"
 RAFT: Final = "cluster.raft.address"
@@ -110,7 +111,9 @@ class NodeOptions:
             raise SetupError(f"{data_dir} belongs to a worker; choose another with --data-dir")
         if datadir.running_node_address(data_dir) is not None:
             raise SetupError(f"a node is already running on {data_dir}; stop it first")
-        return (read_generated(data_dir / generated.SETTINGS) or new) | self._modes()
+        # A node that was configured by hand has at most the cluster-wide settings in this file.
+        stored = read_generated(data_dir / generated.SETTINGS)
+        return (stored if NAME in stored else stored | new) | self._modes()
 
 
 def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
@@ -118,8 +121,8 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
     settings = options.current_settings()
     data_dir = options.load(settings).cluster.data_dir
     stored = read_membership(data_dir / "raft")
-    if not (data_dir / generated.SETTINGS).exists():
-        settings[STRICT_SETTING] = True  # the nodes that join inherit it
+    if NAME not in settings:
+        settings.setdefault(STRICT_SETTING, True)  # the nodes that join inherit it
         if stored.membership.sealed_secret:
             settings |= _former_secret(stored.membership, data_dir)
     config = options.load({NAME: default_name} | _identity(stored) | settings)
@@ -127,6 +130,10 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         if settings.get(RAFT) == config.cluster.raft.address:
             write_generated(data_dir / generated.SETTINGS, settings)
             return config
+        if RAFT in settings and stored.membership.at(stored.address):
+            return _move_member(config, settings, stored)
+        if stored.membership.requires_login and RAFT not in settings:
+            raise SetupError(f"this member's settings are missing; {datadir.JOIN_FOR_SETTINGS}")
         raise SetupError(
             "this node is part of a cluster of several nodes; start it at its own address with "
             "chronos serve, and add nodes with chronosctl cluster token create"
@@ -151,6 +158,19 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
             create_ca(data_dir)
         _save(config, settings, [], other_ca)
+    return config
+
+
+def _move_member(config: Config, settings: dict[str, Any], stored: StoredMembership) -> Config:
+    """Record a member's new addresses, and issue its certificate for them."""
+    from app.node.replication import open_node_membership  # slow to import
+
+    _check_reachability(config, stored.membership)
+    check_ports(config)
+    with datadir.lock_data_dir(config.cluster.data_dir):
+        open_node_membership(config)
+        _save(config, settings, [])
+    _notify(f"{config.cluster.node_id} has moved to {config.cluster.raft.address}")
     return config
 
 
@@ -206,32 +226,36 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     stored = read_membership(data_dir / "raft")
     config, known = options.load(_identity(stored) | current), stored.membership
     is_set_up = current.get(RAFT) == config.cluster.raft.address
+    # At a new address, a sole voter or its copy would become a cluster of its own.
+    may_move = not replace and bool(known.voters - {stored.address})
     try:
         offer = request_join(token)
     except SetupError:
         # A member restarts without a valid token, and while the other nodes are down.
         is_removed = stored.address and stored.address not in known.addresses
         if (
-            is_set_up
+            (is_set_up or (may_move and RAFT in current))
             and token.cluster_id in (known.cluster_id, *known.predecessors)
             and not is_removed
         ):
-            return config
+            return config if is_set_up else _move_member(config, current, stored)
         raise
     membership = msgspec.convert(offer.membership, Membership)
     is_member = (
         known.log_id == membership.log_id
-        and (stored.address == config.cluster.raft.address or not replace)
+        and (stored.address == config.cluster.raft.address or may_move)
         and (member := membership.at(stored.address)) is not None
         and (member.assigned_id in ("", stored.member_id) or stored.is_replacement)
         and not stored.exclusion
     )
-    if is_member and is_set_up:
-        return config
-    if is_member:
-        from app.node.replication import open_node_membership  # slow to import
-
-        stored = open_node_membership(config)  # which checks and records a change of address
+    if is_member and RAFT in current:
+        offered, raft = (
+            {key: offer.settings.get(key) for key in (SECRET, PREVIOUS_SECRET)},
+            config.cluster.raft,
+        )
+        if {raft.secret, raft.previous_secret}.isdisjoint(offered.values()):
+            generated.update_generated(data_dir, offered)  # its disk is older than a rotation
+        return config if is_set_up else _move_member(config, current, stored)
     has_log = any(path.suffix != ".tmp" for path in data_dir.glob("raft/*"))
     has_other_data = not is_member and (has_log or NAME in current)
     if has_other_data and not replace:
@@ -268,6 +292,12 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
         _save(config, offer.settings, offer.urls)
     _notify(f"{config.cluster.node_id} has joined the cluster {membership.cluster_id}")
     _report_settings(config, offer)
+    if len(membership.addresses | {config.cluster.raft.address}) == 2:
+        _notify(
+            "warning: a cluster of two nodes needs both. If you stop either before a third has "
+            "joined, no job runs and no node can join until it is back. To stop this one safely, "
+            f"first run: chronosctl cluster leave {config.cluster.node_id}"
+        )
     return config
 
 
@@ -299,7 +329,6 @@ def _check_settings(config: Config, offer: JoinResponse) -> None:
 
 def _report_settings(config: Config, offer: JoinResponse) -> None:
     own, local = inherited_settings(config)
-    own = msgspec.json.decode(msgspec.json.encode(own))
     different = [key for key, value in offer.settings.items() if own.get(key) != value]
     different += [key for key in offer.local_settings if key not in local]
     if copied := [key for key in offer.settings if key not in different]:

@@ -20,6 +20,8 @@ import msgspec
 from engine.core.errors import ChronosError
 
 PATH: Final = "/internal/join"
+LOCAL_PATH: Final = "/internal/local"
+LOCAL_PREFIX: Final = "local-request-"
 SIGNATURE: Final = "X-Chronos-Join-Signature"
 NONCE_BYTES: Final = 12
 Role = Literal["node", "worker"]

@@ -182,7 +182,7 @@ def _install_node(
 
 
 def _start_node(config: Config, *, no_start: bool) -> None:
-    from app.features.setup.certificates import renew_certificate
+    from app.config.certificates import renew_certificate
 
     node = config.cluster
     if (node.data_dir / CA_KEY).exists():

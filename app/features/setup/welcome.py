@@ -7,9 +7,9 @@ import shlex
 import sys
 from typing import ClassVar, Final
 
+from app.config.certificates import generated_ca
 from app.config.generated import FOLDER, read_generated, write_generated
 from app.config.load import Config
-from app.features.setup.certificates import generated_ca
 from app.features.setup.protocol import fingerprint
 from app.features.setup.tokens import DEFAULT_TTL, create_token
 from app.node.context import NodeContext

@@ -777,6 +777,22 @@ class AsyncChannels(
 class AsyncCluster(AsyncAsking):
     """The methods of `client.cluster`."""
 
+    async def get_secret_rotation(self) -> types.RaftSecretRotation:
+        """Return the progress of the rotation of the Raft secret."""
+        result: types.RaftSecretRotation = await self._asks(
+            "GET", "/api/v1/cluster/secret/rotation"
+        )
+        return result
+
+    async def rotate_secret(
+        self, *, idempotency_key: str | None = None
+    ) -> types.RaftSecretRotation:
+        """Begin to replace the Raft secret, unless that is in progress. All nodes must be up."""
+        result: types.RaftSecretRotation = await self._asks(
+            "POST", "/api/v1/cluster/secret/rotation", key=idempotency_key
+        )
+        return result
+
     async def release_node(
         self, document: types.Release, *, idempotency_key: str | None = None
     ) -> types.Released:
@@ -794,6 +810,24 @@ class AsyncCluster(AsyncAsking):
         """Reset schedules to the current time after a wrong clock moved them into the future."""
         result: types.TimeCorrection = await self._asks(
             "POST", "/api/v1/cluster/set-time-back", key=idempotency_key
+        )
+        return result
+
+    async def list_settings(self) -> types.ClusterSettingList:
+        """List the cluster-wide settings, and the values that the nodes run with."""
+        result: types.ClusterSettingList = await self._asks("GET", "/api/v1/cluster/settings")
+        return result
+
+    async def change_settings(
+        self, document: types.ClusterSettingsChange, *, idempotency_key: str | None = None
+    ) -> types.ClusterSettingList:
+        """Set or unset cluster-wide settings. They include logins, so this requires every
+        permission.
+
+        Each node applies them at its next start, unless its own configuration overrides them.
+        """
+        result: types.ClusterSettingList = await self._asks(
+            "PATCH", "/api/v1/cluster/settings", document=document, key=idempotency_key
         )
         return result
 

@@ -763,6 +763,18 @@ class Channels(Kind["types.ChannelRequest", "types.ChannelRequestPatch", "types.
 class Cluster(Asking):
     """The methods of `client.cluster`."""
 
+    def get_secret_rotation(self) -> types.RaftSecretRotation:
+        """Return the progress of the rotation of the Raft secret."""
+        result: types.RaftSecretRotation = self._asks("GET", "/api/v1/cluster/secret/rotation")
+        return result
+
+    def rotate_secret(self, *, idempotency_key: str | None = None) -> types.RaftSecretRotation:
+        """Begin to replace the Raft secret, unless that is in progress. All nodes must be up."""
+        result: types.RaftSecretRotation = self._asks(
+            "POST", "/api/v1/cluster/secret/rotation", key=idempotency_key
+        )
+        return result
+
     def release_node(
         self, document: types.Release, *, idempotency_key: str | None = None
     ) -> types.Released:
@@ -780,6 +792,24 @@ class Cluster(Asking):
         """Reset schedules to the current time after a wrong clock moved them into the future."""
         result: types.TimeCorrection = self._asks(
             "POST", "/api/v1/cluster/set-time-back", key=idempotency_key
+        )
+        return result
+
+    def list_settings(self) -> types.ClusterSettingList:
+        """List the cluster-wide settings, and the values that the nodes run with."""
+        result: types.ClusterSettingList = self._asks("GET", "/api/v1/cluster/settings")
+        return result
+
+    def change_settings(
+        self, document: types.ClusterSettingsChange, *, idempotency_key: str | None = None
+    ) -> types.ClusterSettingList:
+        """Set or unset cluster-wide settings. They include logins, so this requires every
+        permission.
+
+        Each node applies them at its next start, unless its own configuration overrides them.
+        """
+        result: types.ClusterSettingList = self._asks(
+            "PATCH", "/api/v1/cluster/settings", document=document, key=idempotency_key
         )
         return result
 

@@ -2006,6 +2006,29 @@ class ClusterRequestPatch(TypedDict):
     description: NotRequired[str | None]
 
 
+class ClusterSetting(TypedDict):
+    """A cluster-wide setting."""
+
+    key: str
+    value: Any
+    """The cluster's value, or null if it has none. Secrets are redacted."""
+    nodes: dict[str, Any]
+    """The value that each responding node runs with: null for the default, a hash for a secret."""
+
+
+class ClusterSettingList(TypedDict):
+    """The cluster-wide settings that the cluster or any node sets."""
+
+    settings: list[ClusterSetting]
+
+
+class ClusterSettingsChange(TypedDict):
+    """Changes to the cluster-wide settings, which are applied together."""
+
+    settings: dict[str, Any]
+    """The new values by dotted key. Null unsets a setting."""
+
+
 class ClusterStatus(TypedDict):
     """The status of this node, its peers and the Raft log."""
 
@@ -7349,6 +7372,15 @@ class RabbitMqPatch(TypedDict):
     persistent: NotRequired[bool | None]
     priority: NotRequired[int | None]
     expiration: NotRequired[str | None]
+
+
+class RaftSecretRotation(TypedDict):
+    """The progress of a rotation of the Raft secret."""
+
+    step: str
+    """`accept`, `use` or `forget`. It is empty if no rotation is in progress."""
+    waiting_for: list[str]
+    """The nodes that have not taken this step yet."""
 
 
 class RankedRecommendation(TypedDict):

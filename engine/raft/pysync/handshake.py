@@ -20,7 +20,7 @@ from engine.raft.hello import (
     find_rival,
     should_adopt,
 )
-from engine.raft.membership import new_identifier
+from engine.raft.membership import StoredMembership, new_identifier
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import SyncObj, log, now
 from engine.raft.pysync.messages import hello_message
@@ -44,6 +44,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     name: str
     configured_peers: frozenset[str]
+    stored: StoredMembership
     is_standby: bool
     is_ready: Callable[[], bool]
 

@@ -12,6 +12,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -284,6 +285,19 @@ class RaftNode:
     def set_peers(self, peers: Iterable[str]) -> None:
         """Replace the peers from the settings, as a restart with this list would."""
         self._run_in_tick_thread(lambda: self._replica.set_peers(peers))
+
+    def set_secrets(self, secret: str, other: str = "") -> None:
+        """Replace the secret in use and the other accepted one, and close outdated links."""
+        self.config = replace(self.config, secret=secret, previous_secret=other)
+
+        def apply() -> None:
+            sealer = self._replica.encryptor
+            sealer.set_secrets(self.config.secrets)
+            for link in list(self._replica._SyncObj__transport._connections.values()):
+                if sealer.is_outdated(link._session):
+                    link.disconnect()
+
+        self._run_in_tick_thread(apply)
 
     def release(self) -> None:
         """End standby, so that this node acts as a cluster towards other nodes."""

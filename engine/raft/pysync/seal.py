@@ -28,7 +28,14 @@ class Sealer:
     """
 
     def __init__(self, secrets: Sequence[str]) -> None:
+        self.set_secrets(secrets)
+
+    def set_secrets(self, secrets: Sequence[str]) -> None:
         self._secrets = [secret.encode() for secret in secrets]
+
+    def is_outdated(self, session: Session | None) -> bool:
+        """Return whether a session uses a secret that is no longer accepted."""
+        return session is not None and session._secret not in self._secrets
 
     def session(self, *, dialled: bool, turn: int = 0) -> Session:
         """Create a session for a new link; `turn` counts failed dials and selects the secret."""

@@ -21,6 +21,7 @@ NOT_LISTS = {"explain", "access who-can", "job groups", "event tail"}
 """Their help starts with "List", but they show several lists at once, or a stream."""
 CLUSTER_WIDE = {
     *("access key list", "access policy library", "cluster token list", "cluster worker list"),
+    "cluster settings list",
     *("cluster region conflicts", "config calendar list", "config calendar countries"),
     *("config plugin list", "config target list", "insight cost prices", "job bulk list"),
     *("query running", "report kinds", "run repair list"),

@@ -10,9 +10,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from app.client.connection import connection_options
+from app.config.certificates import renew_certificate
+from app.config.inheritance import inherited_settings
 from app.config.load import load_config
-from app.features.setup.certificates import renew_certificate
-from app.features.setup.inheritance import inherited_settings
 from app.features.setup.node_setup import NodeOptions, init_node
 from app.features.setup.protocol import SetupError, Token
 from app.node.datadir import back_up, restore

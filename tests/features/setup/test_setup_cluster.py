@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from app.config.certificates import renew_certificate
 from app.config.load import load_config
 from app.console.embedded import EmbeddedNode, is_healthy_node
-from app.features.setup.certificates import renew_certificate
 from app.features.setup.protocol import Token
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, ROOT, target, wait_for

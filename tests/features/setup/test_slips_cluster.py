@@ -84,7 +84,7 @@ def test_edited_token(first, refusal):
 def test_missing_generated_files_do_not_turn_off_tls_or_logins(new):
     assert new.run("init", *new.identity(), "--no-start").wait() == 0
     (new.data_dir / "setup/node.pem").unlink()
-    assert new.run("serve").wait() == 2
+    assert new.run("serve").wait_until_healthy().stop() == 0  # at its HTTPS URL
     shutil.rmtree(new.data_dir / "setup")
     assert new.run("serve", *new.identity()).wait() == 1
     assert "chronos init --no-start" in new.log()

@@ -1,11 +1,15 @@
-"""The settings that a joining node copies, so that it behaves like the others when it leads."""
+"""The settings that nodes share, so that each behaves like the others when it leads."""
 
 from __future__ import annotations
 
+import json
 import re
 from typing import Any, Final
 
-from app.config.load import FOREVER, Config, Section
+from app.config.generated import COMMAND_MODES, PREVIOUS_SECRET, SECRET
+from app.config.node import Config
+from app.config.section import Section, setting_paths
+from app.config.values import FOREVER
 from engine.core.durations import format_duration
 
 _PER_NODE: Final = re.compile(
@@ -15,6 +19,22 @@ _PER_NODE: Final = re.compile(
 """Settings that are expected to differ between nodes."""
 _LOCAL: Final = re.compile(r".*(_file|_folders|\.files|\.socket|\.archive|_users|\.client_auth)")
 """Settings that should agree, but depend on the files or users of a machine."""
+SENSITIVE: Final = (
+    *("auth.keys", "auth.oidc.client_secret"),
+    *("dispatcher.http.proxy", "notifications.watcher_url"),
+)
+"""The cluster-wide settings that can contain credentials."""
+
+
+def cluster_wide_keys() -> list[str]:
+    """Return the keys of the inherited settings that an administrator can change for all nodes."""
+    # Whether a node may run without logins depends on its own listeners.
+    excluded = (COMMAND_MODES, "dispatcher.commands.users", "auth.type", SECRET, PREVIOUS_SECRET)
+    return [
+        key
+        for key in map(".".join, setting_paths(Config))
+        if not (_PER_NODE.fullmatch(key) or _LOCAL.fullmatch(key) or key in excluded)
+    ]
 
 
 def inherited_settings(config: Config) -> tuple[dict[str, Any], list[str]]:
@@ -28,7 +48,7 @@ def inherited_settings(config: Config) -> tuple[dict[str, Any], list[str]]:
             if _PER_NODE.fullmatch(key):
                 continue
             if name in Config.model_fields and not _LOCAL.fullmatch(key):
-                inherited[key] = value
+                inherited[key] = json.loads(json.dumps(value))  # msgspec rejects a `ByteSize`
             elif value:
                 local.append(key)
     return inherited, local

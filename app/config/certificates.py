@@ -6,13 +6,12 @@ any cluster, because replacing it would mean visiting every client.
 
 from __future__ import annotations
 
-import asyncio
 import ipaddress
 import secrets
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from urllib.parse import urlsplit
 
 from cryptography import x509
@@ -24,28 +23,11 @@ from app.config.generated import CA_CERTIFICATE, CA_KEY, NODE_CERTIFICATE, write
 from app.config.load import Config, split_address
 from engine.core.clock import SystemClock
 
-if TYPE_CHECKING:
-    from app.node.context import NodeContext
-
 CA_LIFETIME: Final = timedelta(days=50 * 365)
 LIFETIME: Final = timedelta(days=365)
 RENEW_BEFORE: Final = timedelta(days=120)
 CLOCK_SKEW: Final = timedelta(days=1)
-CHECK_INTERVAL_S: Final = 60
 _PEM: Final = serialization.Encoding.PEM
-
-
-class Renewal:
-    """Renews the generated certificate at start and periodically. The API server reloads it."""
-
-    def __init__(self, node: NodeContext):
-        self._config = node.config
-
-    async def run(self) -> None:
-        while True:
-            if generated_ca(self._config):
-                await asyncio.to_thread(renew_certificate, self._config)
-            await asyncio.sleep(CHECK_INTERVAL_S)
 
 
 def generated_ca(config: Config) -> str:

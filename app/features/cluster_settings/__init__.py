@@ -1,0 +1,45 @@
+"""Cluster-wide settings, alarms about differences between nodes, and the Raft secret."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from app.feature import Command, Feature, Routes, Service
+
+if TYPE_CHECKING:
+    from app.node.context import NodeContext
+
+RECORD = "cluster.settings//default"
+
+
+def _has_record(node: NodeContext) -> bool:
+    return node.view.resource(RECORD) is not None
+
+
+def _may_differ(node: NodeContext) -> bool:
+    return _has_record(node) or any(
+        report.settings and report.settings.capabilities != node.replication.settings.capabilities
+        for report in node.tasks.reports.values()
+    )
+
+
+def _has_sealed_secret(node: NodeContext) -> bool:
+    return bool(node.replication.raft.membership.sealed_secret)
+
+
+FEATURE = Feature(
+    routes=(
+        Routes("api:router", under=("/api/v1/cluster/settings", "/api/v1/cluster/secret")),
+        Routes("preflight:router", under=("/internal/settings",)),
+    ),
+    public_paths=("/internal/settings",),  # peers present their own token
+    commands=(
+        Command("cluster settings", "cli:app"),
+        Command("cluster rotate-secret", "cli:rotate_secret"),
+    ),
+    services=(
+        Service("settings-mirror", "mirror:SettingsMirror", "every node", when=_has_record),
+        Service("settings-alarms", "comparison:SettingsMonitor", "every node", when=_may_differ),
+        Service("raft-secret", "rotation:SecretRotation", "every node", when=_has_sealed_secret),
+    ),
+)
