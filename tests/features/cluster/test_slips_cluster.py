@@ -42,8 +42,7 @@ def nodes(machines, sink):
     machines.start()
     start_jobs(machines, sink.url, 1)
     for node in machines.nodes:
-        file = node.data_dir / "raft/membership.json"
-        wait_for(lambda file=file: file.exists() and '"version": 2' in file.read_text())
+        wait_for(lambda node=node: read_membership(node.data_dir / "raft").membership.is_confirmed)
         wait_for(lambda node=node: job_names(node) == {"j0"})
     return machines
 
