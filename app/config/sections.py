@@ -293,7 +293,7 @@ class CommandSettings(Section):
     """The kinds of job commands that this machine runs. None run unless `modes` is set.
 
     Commands run as the node's own user or as one of `users`; `*` allows any user. During shutdown,
-    the node waits up to `drain_timeout` for running commands.
+    the node waits up to `drain_timeout` for running commands, and for the attempts leased to it.
     """
 
     modes: Modes = ()

@@ -9,8 +9,8 @@ from typing import Final
 import structlog
 
 from app.config.component_settings import http_settings, worker_limits
+from app.node.attempt_monitor import AttemptMonitor, has_fresh_lease
 from app.node.callback_tokens import SealedCallbacks
-from app.node.command_monitor import CommandMonitor
 from app.node.credential_resolver import CredentialResolver
 from app.node.dispatch_feed import DispatchFeed
 from app.node.hooks import NodeHooks, call_all
@@ -89,24 +89,30 @@ class Dispatch:
             may_send=replication.raft.lease_valid,
             on_results=self.outbox.put,
             on_held=self.outbox.put_held,
+            on_unsent=self.outbox.put_unsent,
+            is_leased=partial(has_fresh_lease, replication.store),
             own=hooks.protocols,
             resolver=self._resolver,
             weight_of=view.weight,
             between=hooks,
         )
-        self.commands = CommandMonitor(
+        self.feed = DispatchFeed(
+            view,
+            self.worker,
+            replication.epoch,
+            expect_secrets=self.vaults.expect,
+            on_unsent=self.outbox.put_unsent,
+        )
+        self.monitor = AttemptMonitor(
             replication.id,
             replication.store,
             leases,
             self.worker,
             self.outbox,
             leading_epoch=lambda: replication.epoch() if replication.raft.lease_valid() else 0,
+            stop_sessions=self.feed.poll_accepted,
         )
-        if config.dispatcher.commands.modes:
-            replication.replica.subscribe(self.commands.on_committed, contain_errors=True)
-        self.feed = DispatchFeed(
-            view, self.worker, replication.epoch, expect_secrets=self.vaults.expect
-        )
+        replication.replica.subscribe(self.monitor.on_committed, contain_errors=True)
 
     def create_worker(
         self,

@@ -32,6 +32,7 @@ class DispatchFeed:
         is_chosen: returns whether a run's trace is kept even if the run succeeds. None keeps all
             traces.
         expect_secrets: called with the secrets that will be needed soon. It must not block.
+        on_unsent: receives the attempts that were committed after this node had stopped leading.
     """
 
     def __init__(
@@ -41,12 +42,16 @@ class DispatchFeed:
         epoch: Callable[[], int],
         is_chosen: Callable[[ExecutionId], bool] | None = None,
         expect_secrets: Callable[[Iterable[str]], None] = lambda _: None,
+        on_unsent: Callable[[list[Execution]], None] = lambda _: None,
     ):
         self._view = view
         self._worker = worker
         self._epoch = epoch
         self.is_chosen = is_chosen
         self._expect_secrets = expect_secrets
+        self._on_unsent = on_unsent
+        self._last_epoch = 0
+        """The last epoch that this process has led, or 0."""
 
     def on_committed(self, committed: Committed) -> None:
         """Send the attempts that began in this leadership epoch, and stop cancelled ones.
@@ -54,6 +59,11 @@ class DispatchFeed:
         Entries that are replayed from the log never send anything.
         """
         epoch, sent_by = self._epoch(), self._view.sent_by
+        if epoch:
+            self._last_epoch = epoch
+        elif self._last_epoch == self._view.epoch and AttemptBegun in committed.event_types:
+            begun = (event.execution for event in committed.events if type(event) is AttemptBegun)
+            self._on_unsent([run for run in begun if run.epoch == self._last_epoch])
         if not epoch and committed.event_types == {AttemptBegun}:
             return
         requests: dict[ExecutionId, Request] = {}
@@ -81,7 +91,7 @@ class DispatchFeed:
             self._worker.submit(list(requests.values()))
 
     def poll_accepted(self, executions: Sequence[Execution]) -> None:
-        """Poll the targets for the progress of attempts that they are still working on."""
+        """Poll the targets of leased attempts for their progress, or stop their work."""
         requests = []
         for execution in executions:
             if (job := self._view.sent_by(execution)) is not None:

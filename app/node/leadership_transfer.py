@@ -7,13 +7,17 @@ from collections.abc import Callable
 
 from app.node.leader_calls import LeaderClient
 from app.writes.refused import Refused
+from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Status
 from engine.raft.cluster_time import agree
 from engine.raft.pysync.node import RaftNode
+from engine.state.node_leases import is_on_node
 from engine.state.view import View
 
 TRANSFER_TIMEOUT_S = 3.0
-DRAIN_TIMEOUT_S = 0.5
-"""Seconds that a stopping leader waits for attempts in flight, to avoid sending them twice."""
+MIXED_DRAIN_S = 0.5
+"""Seconds that a stopping leader waits for attempts that an older release would send again."""
+CONTACT_SHARE = 0.8
+"""Share of the election timeout within which only a transfer can start an election."""
 POLL_INTERVAL_S = 0.02
 
 
@@ -24,12 +28,33 @@ class LeadershipTransfer:
         raft: this node's Raft instance.
         view: the cluster state, with the other nodes.
         leader: forwards the request if this node is not the leader.
+        timeout_s: the shortest election timeout.
     """
 
-    def __init__(self, raft: RaftNode, view: View, leader: LeaderClient):
+    def __init__(self, raft: RaftNode, view: View, leader: LeaderClient, timeout_s: float):
         self._raft = raft
         self._view = view
         self._leader = leader
+        self._contact_s = CONTACT_SHARE * timeout_s
+        self._predecessor: str | None = None
+
+    def note_candidacy(self) -> None:
+        """Remember the leader if it has asked this node to take over. Runs in the tick thread."""
+        status = self._raft.status()
+        self._predecessor = status.leader if status.silence_s < self._contact_s else None
+
+    def live_peers(self) -> list[str]:
+        """Return the nodes that have handed over to this new leader, or have stored its claim.
+
+        This never waits for a response, which would delay the failover after a crash.
+        """
+        live = {
+            peer.address
+            for peer in self._raft.status().peers
+            if peer.connected
+            and (peer.address == self._predecessor or (peer.match_index or 0) >= self._view.epoch)
+        }
+        return [node.node for node in self._view.members() if node.raft_address in live]
 
     async def transfer(self, to: str | None, *, forward: bool = True) -> None:
         """Transfer leadership to `to`, which is a node ID or a Raft address.
@@ -39,11 +64,12 @@ class LeadershipTransfer:
         if forward and not self._leader.is_here:
             await self._leader.request("POST", "/internal/transfer", {"to": to})
             return
-        address = to
-        for node in self._view.members():
-            if node.node == to:
-                address = node.raft_address
-        for peer in self._raft.status().peers:
+        members = {member.name: member.address for member in self._raft.membership.members}
+        addresses = members | {node.node: node.raft_address for node in self._view.members()}
+        address, peers = addresses.get(to or "", to), self._raft.status().peers
+        if address not in (None, *addresses.values(), *(peer.address for peer in peers)):
+            raise Refused("CONFLICT", f"{to} has not joined yet: it cannot become leader")
+        for peer in peers:
             if peer.address == address and not peer.is_voter:
                 raise Refused("CONFLICT", f"{to} is still joining: it cannot become leader")
             offset_us = peer.clock_offset_us
@@ -53,18 +79,39 @@ class LeadershipTransfer:
         await asyncio.to_thread(self._raft.transfer, address)
 
     async def before_stop(self, is_idle: Callable[[], bool]) -> None:
-        """Transfer leadership before this node stops, briefly waiting for attempts in flight."""
+        """Transfer leadership before this node stops."""
         if not self._leads():
             return
-        await _wait_until(is_idle, DRAIN_TIMEOUT_S)
+        if not self._view.rules().leases_node_attempts:
+            await _wait_until(is_idle, MIXED_DRAIN_S)
         self._raft.transfer(None)
         await _wait_until(lambda: not self._leads(), TRANSFER_TIMEOUT_S)
+
+    async def wait_for_recovery(self, node: str, is_idle: Callable[[], bool]) -> None:
+        """Wait until the next leader has leased this node's running attempts to it."""
+
+        def is_recovered() -> bool:
+            return is_idle() or all(run.lease for run in running_on(self._view, node))
+
+        if self._view.rules().leases_node_attempts and self._raft.status().role != "leader":
+            await _wait_until(is_recovered, TRANSFER_TIMEOUT_S)
 
     def _leads(self) -> bool:
         """Return whether this node is a healthy Raft leader with a connected peer."""
         status = self._raft.status()
         followed = any(peer.connected and peer.is_voter for peer in status.peers)
         return status.role == "leader" and followed and not self._raft.error
+
+
+def running_on(view: View, node: str) -> list[Execution]:
+    """Return the runs whose attempts the Raft log shows as running on a node."""
+    return [
+        run
+        for run in view.open_executions()
+        if run.node == node
+        and run.status is Status.RUNNING
+        and (run.epoch != EXTERNAL_EPOCH or ((job := view.sent_by(run)) and is_on_node(run, job)))
+    ]
 
 
 async def _wait_until(true: Callable[[], bool], seconds: float) -> None:

@@ -67,7 +67,7 @@ class Node:
 
     Attributes:
         failed: set when the node has failed and must stop.
-        skips_drain: whether a stop terminates running commands instead of waiting for them.
+        skips_drain: whether a stop ends running attempts instead of waiting for them.
         supervisor: runs its background tasks and threads.
     """
 
@@ -107,6 +107,7 @@ class Node:
             level=replication.level,
             on_planned=dispatch.feed.expect,
             is_sending=lambda: dispatch.worker.is_sending,
+            live_nodes=self._live_nodes,
         )
         # These three must never miss an entry, so an error in one of them stops the node.
         for essential in (replication.feed, self._scheduler, dispatch.feed):
@@ -259,7 +260,8 @@ class Node:
             if self._tasks:
                 self._tasks[0].cancel()  # leadership: stop planning before the transfer
                 await replication.hand_over.before_stop(self._is_idle)
-                await self._drain_commands()
+                await replication.hand_over.wait_for_recovery(self.id, self._is_idle)
+                await self._drain()
             replication.live.stop()  # event streams never end, and the API waits for responses
             call_all(self._hooks.before_api_stop)
             self._api.stop()
@@ -268,6 +270,7 @@ class Node:
             grace_us = 0 if self.raft.error else GRACE_US
             await asyncio.to_thread(self._dispatch.stop, grace_us)
             if grace_us:
+                self._dispatch.monitor.report_aborted()
                 await self._dispatch.outbox.drain(DRAIN_S)
                 with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(replication.attempts.flush(whole=True), DRAIN_S)
@@ -279,18 +282,19 @@ class Node:
             self._sandbox.stop()
             self.history.stop()
 
-    async def _drain_commands(self) -> None:
-        """Let running commands finish, and terminate those that outlast the drain timeout."""
-        replication, commands = self._replication, self._dispatch.commands
+    async def _drain(self) -> None:
+        """Let running attempts finish, and terminate commands that outlast the drain timeout."""
+        replication, monitor = self._replication, self._dispatch.monitor
         timeout_s = replication.config.dispatcher.commands.drain_timeout_us / 1e6
-        if commands.running:
-            log.info("waiting for running commands", count=commands.running, timeout_s=timeout_s)
+        if monitor.is_awaited:
+            count = self._dispatch.worker.in_flight
+            log.info("waiting for running commands and requests", count=count, timeout_s=timeout_s)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
-                while commands.running and not (self.failed.is_set() or self.skips_drain):
+                while monitor.is_awaited and not (self.failed.is_set() or self.skips_drain):
                     await asyncio.sleep(DRAIN_POLL_S)
                     await replication.hand_over.before_stop(lambda: True)  # it may be elected again
-        await commands.terminate_all()
+        await monitor.terminate_all()
 
     def _start_tasks(self, *, is_restart: bool) -> list[asyncio.Task[None]]:
         """Start the tasks that every node runs, whether it leads or not; leadership first."""
@@ -310,9 +314,15 @@ class Node:
             spawn(
                 "registration",
                 partial(
-                    keep_registered, replication.store, self._current_registration, self._joined.set
+                    keep_registered,
+                    replication.store,
+                    self._current_registration,
+                    self._joined.set,
+                    self._is_name_taken,
                 ),
             ),
+            spawn("command-monitor", dispatch.monitor.run, is_urgent=True),
+            spawn("command-leases", dispatch.monitor.renew_in_log, is_urgent=True),
             spawn("catch-up", self._catch_up.run),
             spawn(
                 "keyring",
@@ -339,9 +349,6 @@ class Node:
         if replication.tokens:
             poll = partial(self._context.tasks.run, self._health.observe)
             tasks.append(spawn("peer-monitor", poll))
-        if replication.config.dispatcher.commands.modes:
-            tasks.append(spawn("command-monitor", dispatch.commands.run, is_urgent=True))
-            tasks.append(spawn("command-leases", dispatch.commands.renew_in_log, is_urgent=True))
         return tasks
 
     def _start_leader_services(self) -> list[asyncio.Task[None]]:
@@ -354,6 +361,15 @@ class Node:
         """Cancel all tasks, so that the node proposes no more commands."""
         for task in self._tasks:
             task.cancel()
+
+    def _is_name_taken(self) -> bool:
+        """Return whether another member has this node's name, and may be running."""
+        rivals = (peer for peer in self.raft.status().peers if peer.name == self.id)
+        return any(peer.connected or not self._joined.is_set() for peer in rivals)
+
+    def _live_nodes(self) -> tuple[str, ...]:
+        own = () if self._is_idle() else (self.id,)  # a restarted node has nothing to finish
+        return (*own, *self._replication.hand_over.live_peers())
 
     def _is_busy(self) -> bool:
         return self._dispatch.worker.is_behind or self._scheduler.is_claiming
@@ -393,6 +409,8 @@ class Node:
 
     def _on_role(self, role: str) -> None:
         log.info("raft role", node=self.id, role=role)
+        if role == "candidate":
+            self._replication.hand_over.note_candidacy()
         self._leadership.on_role(role)
 
     def _on_fatal(self, reason: str) -> None:

@@ -10,7 +10,7 @@ import structlog
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.raft.store import Store
-from engine.state.messages.cluster import RegisterNode, ReportNodeStart
+from engine.state.messages.cluster import Barrier, RegisterNode, ReportNodeStart
 
 log = structlog.get_logger(__name__)
 
@@ -19,7 +19,10 @@ POLL_INTERVAL_S = 2.0
 
 
 async def keep_registered(
-    store: Store, node: Callable[[], RegisterNode], on_registered: Callable[[], None] = lambda: None
+    store: Store,
+    node: Callable[[], RegisterNode],
+    on_registered: Callable[[], None] = lambda: None,
+    is_name_taken: Callable[[], bool] = lambda: False,
 ) -> None:
     """Register this node at startup and whenever its details change, until cancelled.
 
@@ -27,6 +30,7 @@ async def keep_registered(
         store: the replicated store.
         node: returns this node's current registration; called in a thread.
         on_registered: called after each registration, when this node's state is up to date.
+        is_name_taken: returns whether registering would overwrite the details of another node.
     """
     registered: RegisterNode | None = None
     while True:
@@ -34,14 +38,18 @@ async def keep_registered(
         if now == registered:
             await asyncio.sleep(POLL_INTERVAL_S)
             continue
+        command = Barrier() if is_name_taken() else now
         try:
-            await store.propose(now, actor=now.node, request_id=new_request_id())
+            await store.propose(command, actor=now.node, request_id=new_request_id())
         except ChronosError as error:
             log.info("node not registered with the cluster yet", reason=str(error))
             await asyncio.sleep(RETRY_S)
         else:
-            registered = now
             on_registered()
+            if command is now:
+                registered = now
+            else:
+                await asyncio.sleep(POLL_INTERVAL_S)
 
 
 async def report_start(

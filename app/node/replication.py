@@ -142,7 +142,9 @@ class Replication:
         self.leader_calls = LeaderClient(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
         )
-        self.hand_over = LeadershipTransfer(self.raft, view, self.leader_calls)
+        self.hand_over = LeadershipTransfer(
+            self.raft, view, self.leader_calls, raft.heartbeat_timeout_us / 1e6
+        )
 
         self.keyring = Keyring(
             cluster.data_dir / KEYS,

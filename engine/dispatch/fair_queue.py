@@ -241,6 +241,10 @@ class FairQueue:
     def __contains__(self, execution_id: ExecutionId) -> bool:
         return execution_id in self._live
 
+    def requests(self) -> list[Request]:
+        """Return the requests that are waiting."""
+        return [queued.request for queued in self._live.values()]
+
     def since_us(self) -> Instant | None:
         """Return the start time of the attempt that was queued first, of those still waiting."""
         first = next(iter(self._live.values()), None)

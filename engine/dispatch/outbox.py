@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
 
 import msgspec
 import structlog
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
 from engine.core.waiting import wait_for_event
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.attempt_trace import interrupted_trace_json
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Rejected
@@ -127,7 +128,7 @@ class Outbox:
 
     def put(self, results: list[AttemptResult]) -> None:
         """Queue results from the dispatch thread without blocking."""
-        if self._loop is not None:
+        if results and self._loop is not None:
             # Measure them here, while they are still in this CPU's cache.
             self._arrivals.append((results, sum(map(encoded_size_max, results))))
             if not self._is_wakeup_pending:  # otherwise a wakeup is already pending
@@ -141,6 +142,30 @@ class Outbox:
         """
         if self._store.view.rules().labels_injected_faults:
             self.put([notice])
+
+    def put_lost(self, runs: Iterable[Execution]) -> None:
+        """Record that this node will never have results for these runs' attempts."""
+        self.put([self._lost(run, f"the dispatcher on {self._node} was lost") for run in runs])
+
+    def put_unsent(self, runs: Iterable[Execution]) -> None:
+        """Return attempts that were never sent to the next leader, if all nodes support that."""
+        if self._store.view.rules().leases_node_attempts:
+            error = f"not sent, because {self._node} was no longer the leader"
+            # A request with a lease only polls, tracks or stops work that was sent before.
+            lost = (self._lost(run, error) for run in runs if run.lease is None)
+            self.put([structs.replace(result, reached=False, is_unsent=True) for result in lost])
+
+    def _lost(self, run: Execution, error: str) -> AttemptResult:
+        finished_us = max(self._store.now_us(), run.attempt_started_us)
+        return AttemptResult(
+            execution_id=run.id,
+            attempt=run.attempt,
+            outcome=AttemptOutcome.LOST,
+            started_us=run.attempt_started_us,
+            finished_us=finished_us,
+            error=error,
+            trace=interrupted_trace_json(run, finished_us, error),
+        )
 
     def _wake(self) -> None:
         self._idle.clear()
@@ -194,6 +219,7 @@ class Outbox:
 
     async def drain(self, timeout_s: float) -> None:
         """Wait up to `timeout_s` seconds for all queued results to reach the Raft log."""
+        await asyncio.sleep(0)  # a result that was just queued has yet to clear the event
         if not await wait_for_event(self._idle, timeout_s):
             log.warning(
                 "results were not recorded in time; their attempts will be retried", count=self.size

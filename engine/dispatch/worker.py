@@ -2,7 +2,7 @@
 
 Requests come from the tick thread, and results are reported in batches. Other threads queue their
 calls on the reactor. While the leader's lease is uncertain, requests wait. Either the lease is
-renewed, or leadership is lost and `forget` drops them so that the next leader retries them.
+renewed, or leadership is lost and `forget` returns them, so that the next leader sends them.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from engine.dispatch.secrets.redactor import log_protocol_failure
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.secrets.substitution import SecretPending
 from engine.model.jobs.job import Job
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 
 if TYPE_CHECKING:
     from engine.dispatch.remote.dispatcher import RemoteDispatcher
@@ -105,6 +105,8 @@ class Worker:
         weight_of: returns a namespace's relative share when slots are scarce.
         between: hooks that modify requests and evaluate responses.
         on_held: notified of each attempt that a chaos experiment holds, in the worker's thread.
+        on_unsent: receives the attempts that `forget` drops, in the worker's thread.
+        is_leased: returns whether this node may finish an attempt although it does not lead.
     """
 
     def __init__(
@@ -119,11 +121,15 @@ class Worker:
         weight_of: Callable[[str], float] = lambda _: 1.0,
         between: DispatchHooks | None = None,
         on_held: Callable[[AttemptResult], None] = lambda _: None,
+        on_unsent: Callable[[list[Execution]], None] = lambda _: None,
+        is_leased: Callable[[AttemptKey], bool] = lambda _: False,
     ):
         self._limits = limits
         self._clock = clock
         self._may_send = may_send
         self._on_results = on_results
+        self._on_unsent = on_unsent
+        self._is_leased = is_leased
         self._own = own
         self._resolver = resolver or Resolver()
         self._waiting = FairQueue(
@@ -252,10 +258,7 @@ class Worker:
 
     def forget(self) -> None:
         """Leave queued attempts and remote work to the next leader. Others are still reported."""
-        self._reactor.order(self._expected.clear)
-        self._reactor.order(self._waiting.clear)
-        self._reactor.order(self._awaiting.clear)
-        self._reactor.order(self.guards.forget)
+        self._reactor.order(self._return_unsent)
         self._reactor.order(self._hand_over_remote_work)
         self.inject_faults(())
 
@@ -375,6 +378,13 @@ class Worker:
             self._waiting.drop(execution.id)
             self._on_results([self._reports.cancelled(request)])
 
+    def _return_unsent(self) -> None:
+        unsent = [*self._waiting.requests(), *self._awaiting.values()]
+        self._expected.clear()
+        self._waiting.clear()
+        self._awaiting.clear()
+        self._on_unsent([request.execution for request in unsent + self.guards.forget()])
+
     def _hand_over_remote_work(self) -> None:
         for attempt, taken in tuple(self._running.items()):
             request = taken.request
@@ -403,7 +413,14 @@ class Worker:
 
     def _create_dispatcher(self, protocol: str) -> Dispatcher:
         make = self._own.get(protocol) or dispatchers.get(protocol)
-        return make(self._reactor, self._limits, self._clock, self._may_send)
+        return make(self._reactor, self._limits, self._clock, self._may_continue)
+
+    def _may_continue(self) -> bool:
+        """Return whether running attempts may send, such as after connecting or a redirect."""
+        if self._may_send():
+            return True
+        running = tuple(self._running)
+        return bool(running) and all(map(self._is_leased, running))
 
     def _begin(self, refused: list[AttemptResult]) -> bool:
         """Start the attempts that the limits allow. Return True if any awaits the leader lease."""

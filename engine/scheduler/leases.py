@@ -18,11 +18,11 @@ from engine.model.targets.heartbeat import heartbeat_of
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.broadcast import is_waiting_entry, why_stranded
-from engine.state.command_leases import is_node_command
 from engine.state.messages import Committed
 from engine.state.messages.executions import LostAttempt
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.workers import EndLeases
+from engine.state.node_leases import is_on_node
 from engine.state.view import View
 from engine.state.worker_registry import SILENCE_US
 from engine.state.workers import lease_expiry_reason
@@ -152,8 +152,8 @@ class LeaseMonitor:
         if now - cluster_now > LOG_LEAD_US_MAX:
             return
         late = [run for run in leased if lease_expiry_reason(run, now)]
-        if is_new:  # unlike workers and targets, a node that loses contact terminates its commands
-            late = [run for run in late if (job := view.sent_by(run)) and is_node_command(run, job)]
+        if is_new:  # unlike workers and targets, nodes find a new leader at once
+            late = [run for run in late if (job := view.sent_by(run)) and is_on_node(run, job)]
         else:
             late += [run for run in runs if run.wants and _is_stranded(view, run, now)]
         silent = [] if is_new else view.silent_workers(now, leased)

@@ -61,6 +61,7 @@ class Scheduler:
         level: returns the log format level that all members understand.
         on_planned: called with the jobs that are about to come due; it must not block.
         is_sending: returns whether attempts are waiting that this node can send now.
+        live_nodes: returns the nodes that can still finish the attempts that they began.
     """
 
     def __init__(
@@ -73,11 +74,13 @@ class Scheduler:
         level: Callable[[], int],
         on_planned: Callable[[Sequence[JobId]], None] = lambda _: None,
         is_sending: Callable[[], bool] = lambda: False,
+        live_nodes: Callable[[], tuple[str, ...]] = tuple,
     ):
         self._node = node
         self._store = store
         self._tick_us = tick_us
         self._is_sending = is_sending
+        self._live_nodes = live_nodes
         self.regions = RegionRouter(store.view, clock, self._wake_up)
         """Decides which fire times belong to other regions."""
         self._agenda = Agenda(
@@ -148,8 +151,9 @@ class Scheduler:
             )
 
     async def _recover(self, epoch: int) -> bool:
-        """Have the attempts of earlier epochs retried; return False if this leader is fenced."""
-        command = RecoverExecutions(epoch=epoch)
+        """Recover the attempts of earlier epochs; return False if this leader is fenced."""
+        alive = self._live_nodes() if self._store.view.rules().leases_node_attempts else ()
+        command = RecoverExecutions(epoch=epoch, alive=alive)
         while True:
             try:
                 return accepted(await self._store.propose(command, actor=self._node))

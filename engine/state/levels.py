@@ -122,6 +122,7 @@ class Rules:
         self.has_trial_claims: Final = level >= 6
         self.keeps_behavior_of_stored_jobs: Final = level >= 6
         self.knows_machines: Final = level >= 6
+        self.leases_node_attempts: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
         self.records_attempt_reports: Final = level >= 6

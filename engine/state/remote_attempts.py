@@ -42,7 +42,9 @@ def confirms_stop(state: State, run: Execution) -> bool:
 
 def is_stop_unconfirmed(state: State, run: Execution, result: AttemptResult) -> bool:
     """Return whether a statement or SSH command may have outlived its cancellation or timeout."""
-    is_lost = bool(run.stop_reason) and result.outcome is AttemptOutcome.LOST
+    is_lost = (
+        bool(run.stop_reason and not result.is_unsent) and result.outcome is AttemptOutcome.LOST
+    )
     return (is_lost or bool(result.is_unconfirmed)) and has_session_work(state, run)
 
 
@@ -50,6 +52,8 @@ def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Exec
     """Return the attempt with a lease under which the current leader tracks or stops its work."""
     lease = run.lease if run.stop_reason else Lease(heard_us=state.now, stop_reason=stop_reason)
     if has_session_work(state, run):  # it stays with the leader that sent it
+        if run.lease and run.lease.on_node:
+            lease = structs.replace(run.lease, stop_reason=stop_reason)
         return structs.replace(run, lease=lease)
     return structs.replace(run, epoch=state.epoch, node=state.leader, lease=lease)
 

@@ -99,6 +99,8 @@ class Target:
     def __init__(self, port: int = 0, host: str = "127.0.0.1") -> None:
         arrivals = self.arrivals = []  # type: list[Arrival]
         self.takes_s = 0.0
+        self.may_respond = threading.Event()
+        self.may_respond.set()
         self.failures = Counter[str]()
         target = self
 
@@ -118,10 +120,15 @@ class Target:
                     )
                 )
                 time.sleep(target.takes_s)
+                target.may_respond.wait(PATIENCE_S)
                 path = self.path.partition("?")[0]
                 fails = target.failures[path] > 0
                 target.failures[path] -= fails
-                self.send_response(500 if fails else 200)
+                if path == "/see-other":
+                    self.send_response(303)
+                    self.send_header("Location", "/result")
+                else:
+                    self.send_response(500 if fails else 200)
                 self.send_header("Content-Length", "2")
                 self.end_headers()
                 self.wfile.write(b"ok")

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from app.features.workers.worker_service import WorkerService
+from app.node.attempt_monitor import AttemptMonitor
 from app.node.dispatch_feed import DispatchFeed
 from app.node.history_feed import HistoryFeed
 from app.node.keyring import Keyring
@@ -23,6 +24,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.core.supervisor import Supervisor, Work
 from engine.core.version import LEVEL, VERSION
+from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.secrets.substitution import no_secrets
 from engine.dispatch.watchdog import Watchdog
@@ -184,7 +186,18 @@ class SimNode:
         self.outbox = Outbox(self.id, self.store)
         self.worker: Any = self._make_worker()
         view = self.replica.view
-        dispatch_feed = DispatchFeed(view, self.worker, lambda: self.leadership.epoch)
+        dispatch_feed = DispatchFeed(
+            view, self.worker, lambda: self.leadership.epoch, on_unsent=self.outbox.put_unsent
+        )
+        monitor = AttemptMonitor(
+            self.id,
+            self.store,
+            CommandLeases(),
+            self.worker,
+            self.outbox,
+            leading_epoch=lambda: self.leadership.epoch,
+            stop_sessions=dispatch_feed.poll_accepted,
+        )
         self.watchdog = Watchdog(self.id, self.store, self.worker, self.outbox, view.level)
         self.scheduler = Scheduler(
             self.id,
@@ -193,6 +206,7 @@ class SimNode:
             tick_us=TICK_US,
             level=view.level,
             on_planned=dispatch_feed.expect,
+            live_nodes=lambda: tuple(node.id for node in self.group.in_touch()),
         )
         keeper = LogTimeCorrector(self.id, self.store, clock, SimPast(self), view.level)
         leases = LeaseMonitor(
@@ -212,6 +226,7 @@ class SimNode:
             self.worker_service.on_committed,
             self.scheduler.on_committed,
             dispatch_feed.on_committed,
+            monitor.on_committed,
             lambda committed: self._world.referee.hears(self, committed),
         ):
             self.replica.subscribe(sink)
@@ -219,6 +234,8 @@ class SimNode:
         for task in (
             self.outbox.run(lambda: self.worker.queued > 0),
             self.leadership.run(),
+            monitor.run(),
+            monitor.renew_in_log(),
             keep_registered(self.store, lambda: self._registration),
         ):
             self.spawn(task)
@@ -236,6 +253,7 @@ class SimNode:
             self.store.log_time,
             may_send=self.port.lease_valid,
             on_results=self.outbox.put,
+            on_unsent=self.outbox.put_unsent,
             watch=lambda request: self._world.referee.sends(self, request),
         )
 

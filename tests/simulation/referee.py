@@ -513,6 +513,12 @@ class Referee:
         self._is_told_as_sent(event.execution, event.job)
         run.running = False
         run.doubtful = result.is_in_doubt
+        key = result.execution_id, result.attempt
+        ensure(not (result.is_unsent and key in self._sent), f"{key} is returned, but was sent")
+        self.seen["returned unsent"] += bool(result.is_unsent)
+        is_lost, lease = result.outcome.value == "lost", event.execution.lease
+        self.seen["finished by a former leader"] += bool(lease and lease.on_node and not is_lost)
+        self.seen["lost in doubt"] += is_lost and not result.is_unsent
 
     def retried(self, event: RetryScheduled, _: Committed) -> None:
         execution, run = event.execution, self.runs[event.execution.id]

@@ -15,7 +15,7 @@ from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.status_check import needs_status_check, status_check_result
 from engine.model.jobs.job import Job
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from tests.simulation.loop import VirtualLoop
 
 MOODS = ("good", "good", "slow", "flaky", "silent", "liar", "breaks")
@@ -73,7 +73,9 @@ class SimDispatcher:
         may_send: Callable[[], bool],
         on_results: Callable[[list[AttemptResult]], None],
         watch: Callable[[Request], None],
+        on_unsent: Callable[[list[Execution]], None],
     ):
+        self._on_unsent = on_unsent
         self._loop, self._targets, self._clock = loop, targets, clock
         self._may_send, self._on_results, self._watch = may_send, on_results, watch
         self._waiting: dict[tuple[str, int], Request] = {}
@@ -118,6 +120,7 @@ class SimDispatcher:
         self._running -= {key for key in self._running if key[0] == execution_id}
 
     def forget(self) -> None:
+        self._on_unsent([request.execution for request in self._waiting.values()])
         self._waiting.clear()
 
     def _begin(self, key: tuple[str, int]) -> None:

@@ -35,7 +35,7 @@ REACHED = (
     *("NO_LEADER StartExecutions", "NO_LEADER RecoverExecutions", "NO_LEADER BeginBackfill"),
     *("LoseAttempts", "made up for", "ExecutionQueued", "begins after a wait", "skip no"),
     *("AttemptsGiven", "WorkerJoined", "WorkerGone", "a worker is killed", "ReportAttempts"),
-    *("skip dependencies", "end skipped"),
+    *("skip dependencies", "end skipped", "returned unsent", "finished by a former leader"),
     *("CONFLICT UpdateJob", "CONFLICT TriggerJob", "CONFLICT DisableJob", "CONFLICT StartBackfill"),
 )
 """The events and outcomes that the seeds must cover together."""

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, cast
+from typing import Annotated, Any, Final, cast
 
+from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
@@ -62,10 +63,17 @@ async def cluster_status(request: Request) -> Reply[ClusterStatus]:
 
 
 @router.delete("/members/{node}", responses=errors(404, 409, 503))
-async def remove_member(request: Request, node: str) -> Reply[RemainingMembers]:
+async def remove_member(
+    request: Request,
+    node: str,
+    drain: Annotated[
+        bool, Query(description="Respond with 409 while the node is still finishing runs.")
+    ] = False,
+) -> Reply[RemainingMembers]:
     """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
 
-    This is refused if the remaining nodes would have no quorum.
+    This is refused if the remaining nodes would have no quorum. The node gets five seconds to
+    finish its requests and statements. Any that remain are lost, unless `drain` is set.
     """
     from app.features.cluster.members import MemberChanges
 
@@ -78,7 +86,9 @@ async def remove_member(request: Request, node: str) -> Reply[RemainingMembers]:
         names = ", ".join(member["node_id"] for member in members)
         raise Refused("NOT_FOUND", f"{node[:60]!r} is not a node of this cluster; it has {names}")
     changes = services.context.get(MemberChanges)
-    membership = await changes.remove(found[0]["address"], actor=str(actor_of(request)))
+    membership = await changes.remove(
+        found[0]["address"], actor=str(actor_of(request)), must_drain=drain
+    )
     return answer({"nodes": sorted(member.name for member in membership.members)})
 
 

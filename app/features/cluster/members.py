@@ -11,18 +11,20 @@ import msgspec
 
 from app.auth.audit_events import AccessEvent
 from app.node.context import NodeContext
+from app.node.leadership_transfer import running_on
 from app.writes.refused import Refused
 from engine.core.english import counted
-from engine.core.errors import NotReady
-from engine.model.runs.execution import Status
+from engine.core.errors import NotReady, Problem
 from engine.raft.membership import Member, Membership, MembershipError
 from engine.raft.reconfiguration import NO_IDENTITY, quorum_refusal
-from engine.state.command_leases import is_node_command
+from engine.state.node_leases import is_command
 
 PATH: Final = "/internal/members"
 RETRY_S: Final = 0.1
 CONFIRM_POLLS: Final = 30
 TIMEOUT_S: Final = 20.0
+DRAIN_S: Final = 5.0
+"""How long one request to remove a node waits for its attempts."""
 
 
 class MemberChange(msgspec.Struct, frozen=True):
@@ -32,6 +34,7 @@ class MemberChange(msgspec.Struct, frozen=True):
     address: str = ""
     replace: bool = False
     actor: str = ""
+    drains: bool = False
 
 
 class MemberChanges:
@@ -45,8 +48,21 @@ class MemberChanges:
         """Add a learner. With `replace`, first remove dead members with its name or address."""
         return await self._complete(MemberChange(name, address, replace))
 
-    async def remove(self, node: str, *, actor: str) -> Membership:
-        """Remove the member with this name or Raft address."""
+    async def remove(self, node: str, *, actor: str, must_drain: bool = False) -> Membership:
+        """Remove the member with this name or Raft address, after briefly awaiting its attempts.
+
+        Raises:
+            Refused: with `must_drain`, it has handed over but is still finishing attempts.
+        """
+        if self._node.view.rules().leases_node_attempts:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(DRAIN_S):
+                    return await self._complete(MemberChange(node, actor=actor, drains=True))
+            member = self._raft.membership.find(node)
+            if must_drain and member and (runs := running_on(self._node.view, member.name)):
+                reason = f"{member.name} is still finishing {counted(len(runs), 'run')}"
+                hint = "repeat the request, or cancel those runs"
+                raise Refused("CONFLICT", reason, (Problem("drain", reason, hint),))
         return await self._complete(MemberChange(node, actor=actor))
 
     async def _complete(self, change: MemberChange) -> Membership:
@@ -86,7 +102,8 @@ class MemberChanges:
             if self._next(change, membership) == membership:
                 return membership
             if not change.address and (member := membership.find(change.node)):
-                self._check_no_commands(member)
+                if self._is_connected(member) and self._is_busy(member) and change.drains:
+                    return None
                 await self._confirm_quorum(membership.without(member.address).voters)
             await asyncio.wrap_future(self._raft.change_members(partial(self._next, change)))
         except MembershipError as error:
@@ -132,18 +149,13 @@ class MemberChanges:
         peers = self._raft.status().peers
         return any(peer.connected and peer.address == member.address for peer in peers)
 
-    def _check_no_commands(self, member: Member) -> None:
-        """Refuse to remove a follower that runs commands, because they would be terminated."""
-        view = self._node.view
-        count = sum(
-            is_node_command(run, job)
-            for run in (view.open_executions() if self._is_connected(member) else ())
-            if run.node == member.name
-            and run.status is Status.RUNNING
-            and (job := view.sent_by(run))
-        )
+    def _is_busy(self, member: Member) -> bool:
+        """Return whether a follower has attempts. Refuse commands, which would be terminated."""
+        runs = running_on(self._node.view, member.name)
+        count = sum(is_command(job) for job in map(self._node.view.sent_by, runs) if job)
         if count:
             raise MembershipError(
                 f"{member.name} is still running {counted(count, 'command')}; it starts no new "
                 "ones, so try again later, or cancel those runs"
             )
+        return bool(runs)

@@ -17,7 +17,7 @@ from app.node.datadir import ADMIN_PASSWORD
 from engine.core.durations import parse_duration
 from engine.guard.directory import PASSWORD
 from engine.model.jobs.job import Job
-from engine.state.command_leases import is_command
+from engine.state.node_leases import is_command
 
 PRINTED: Final = f"{FOLDER}/welcome.json"
 """Names the cluster whose first tokens were printed, so that restarts do not create more."""

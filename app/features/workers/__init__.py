@@ -16,9 +16,13 @@ FEATURE = Feature(
             ),
         ),
         Routes("api:router", under=("/api/v1/workers",)),
+        Routes("clones:router", under=("/internal/worker-connected",)),
     ),
-    # Reports on an attempt present the token that was issued with it.
-    public_paths=(re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),),
+    # Reports on an attempt present the token that was issued with it, and nodes their own.
+    public_paths=(
+        re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),
+        "/internal/worker-connected",
+    ),
     commands=(Command("cluster worker", "cli:app", aliases=("worker",)),),
     pages=("workers",),
     setup="wiring:setup",

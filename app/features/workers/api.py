@@ -14,6 +14,7 @@ from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
+from app.features.workers.clones import refuse_clone
 from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
@@ -115,9 +116,11 @@ def _run_document(view: View, execution: Execution) -> WorkerRun:
 async def register_worker(request: Request, name: str, key: Key) -> Reply[Registered]:
     """Register a worker.
 
-    Runs still held by an earlier process with the same worker name are marked as lost.
+    Runs still held by an earlier process with the same worker name are marked as lost. While that
+    process is still claiming runs, the request is refused and can be repeated.
     """
     registration = await _read(request, Register)
+    await refuse_clone(node_of(request), name, registration.session, actor_of(request))
     await (
         services_of(request)
         .gate.writer(WorkerWrites)

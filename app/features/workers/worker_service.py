@@ -29,6 +29,7 @@ from app.writes.refused import Refused
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
+from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
@@ -63,6 +64,8 @@ log = structlog.get_logger(__name__)
 
 LIVENESS_INTERVAL_S: Final = 5.0
 """Seconds between Raft log entries that record which workers are alive."""
+NEXT_CLAIM_S: Final = 3.0
+"""Seconds within which a connected worker claims again, even if it has no free slot."""
 SHARED_CLAIMS_MAX: Final = 3
 """Number of claims in a row, 50 ms apart, after which a worker takes what others have not."""
 RUN_PERMISSION: Final = "worker:run"
@@ -108,6 +111,8 @@ class WorkerService:
         self._liveness_task: asyncio.Task[None] | None = None
         self._confirmations = RequestBatcher(self._confirm)
         self._is_over = False
+        self._awaited_claims: dict[asyncio.Event, tuple[str, str]] = {}
+        """The name and session of each worker whose connection is being checked."""
 
     def stop(self) -> None:
         """End all waiting long polls because the node is stopping. Thread-safe."""
@@ -122,6 +127,20 @@ class WorkerService:
         if self._followers and any(map(_concerns_workers, committed.events)):
             for follower in tuple(self._followers):
                 follower.wake()
+
+    async def is_connected(self, name: str, session: str) -> bool:
+        """End a worker's long poll on this node, and return whether it sends another.
+
+        An open connection proves nothing, because it outlives a machine that has lost power.
+        """
+        claimed = asyncio.Event()
+        self._awaited_claims[claimed] = name, session
+        try:
+            for follower in tuple(self._followers):
+                follower.wake()
+            return await wait_for_event(claimed, NEXT_CLAIM_S)
+        finally:
+            self._awaited_claims.pop(claimed, None)
 
     async def claim(
         self,
@@ -139,6 +158,10 @@ class WorkerService:
             ChronosError: there is no leader.
         """
         self._note(name, actor)
+        for event, awaited in tuple(self._awaited_claims.items()):
+            if awaited == (name, asked.session):
+                del self._awaited_claims[event]
+                event.set()
         arrived_us = self._clock.monotonic_us()
         if renewed := await self._renew(name, asked):
             return renewed
@@ -166,7 +189,8 @@ class WorkerService:
                         continue
                 if asked.most:
                     self._shared_claims.pop(name, None)
-                left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
+                must_end = self._is_over or (name, asked.session) in self._awaited_claims.values()
+                left_us = 0 if must_end else until_us - self._clock.monotonic_us()
                 if left_us <= 0 or not await follower.wait(left_us / 1e6):
                     return ClaimResponse(self._view.applied_index, turn)
 

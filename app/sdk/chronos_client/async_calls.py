@@ -832,14 +832,18 @@ class AsyncCluster(AsyncAsking):
         return result
 
     async def remove_member(
-        self, node: str, *, idempotency_key: str | None = None
+        self, node: str, *, drain: bool | None = None, idempotency_key: str | None = None
     ) -> types.RemainingMembers:
         """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
 
-        This is refused if the remaining nodes would have no quorum.
+        This is refused if the remaining nodes would have no quorum. The node gets five seconds to
+        finish its requests and statements. Any that remain are lost, unless `drain` is set.
+
+        Args:
+            drain: Respond with 409 while the node is still finishing runs.
         """
         result: types.RemainingMembers = await self._asks(
-            "DELETE", f"/api/v1/cluster/members/{node}", key=idempotency_key
+            "DELETE", f"/api/v1/cluster/members/{node}", {"drain": drain}, key=idempotency_key
         )
         return result
 

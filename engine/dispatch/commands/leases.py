@@ -10,7 +10,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId
-from engine.state.command_leases import NODE_LEASE_US
+from engine.state.node_leases import NODE_LEASE_US
 
 LEASE_S: Final = NODE_LEASE_US / SECOND_US
 

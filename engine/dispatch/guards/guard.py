@@ -311,17 +311,19 @@ class Guards:
                 guard.breaker.close(now)
                 self._waiting.offer(name)
 
-    def forget(self) -> None:
+    def forget(self) -> list[Request]:
         """Discard all circuit breakers, retry budgets and rate limiters after losing leadership.
 
-        The next leader restores them from the log.
+        The next leader restores them from the log. Returns the requests that were deferred.
         """
         self._is_on, self.statuses = False, None
         with self._deferred_lock:
+            unsent = [deferred.request for deferred in self.deferred.values()]
             self.deferred.clear()
         for name in self._guards:
             self._waiting.guard(name, None)
         self._guards.clear()
+        return unsent
 
     def for_target(self, name: str) -> Guard | None:
         """Return a target's circuit breaker and limits, or None if it needs none (most do not)."""

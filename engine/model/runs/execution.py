@@ -121,6 +121,7 @@ class Lease(Record, frozen=True, kw_only=True):
 
     `steps` is the attempt's trace so far. A command on a node can also have a lease, as can remote
     work. `stop_reason` is set while either is being terminated; its run then ends as cancelled.
+    `on_node` marks any other attempt that a former leader is finishing.
     """
 
     until_us: Instant = 0
@@ -132,6 +133,7 @@ class Lease(Record, frozen=True, kw_only=True):
     steps: str = ""
     stop_reason: str = ""
     expects_state: bool = False
+    on_node: bool | UnsetType = UNSET
 
 
 class Part(NamedTuple):
@@ -365,6 +367,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
         injected: set only by the dispatcher's fault injection, never from a response.
         is_definite: marks a failed success condition, which is not in doubt whatever its status.
         is_unconfirmed: the server did not confirm that the attempt's work was stopped.
+        is_unsent: a former leader never sent the attempt, so any guarantee allows another.
         whole: set only until the response has been checked, so it never enters the Raft log.
         report: the log, metrics, outputs and warnings, if the attempt has any.
     """
@@ -386,6 +389,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     injected: Injection | UnsetType = UNSET
     is_definite: bool | UnsetType = UNSET
     is_unconfirmed: bool | UnsetType = UNSET
+    is_unsent: bool | UnsetType = UNSET
     whole: WholeResponse | UnsetType = UNSET
     report: AttemptReport | UnsetType = UNSET
 

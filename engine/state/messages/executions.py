@@ -258,11 +258,12 @@ class RecordExecutions(Command, frozen=True, kw_only=True):
 
 
 class RecoverExecutions(Command, frozen=True, kw_only=True):
-    """Mark attempts started before `epoch` as lost, so that their runs are pending again."""
+    """Lease attempts started before `epoch` to their nodes if `alive`, or mark them as lost."""
 
     IS_AUTOMATIC = True
 
     epoch: int
+    alive: tuple[str, ...] = ()
 
 
 class LostAttempt(NamedTuple):

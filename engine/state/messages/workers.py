@@ -186,7 +186,7 @@ class AttemptsGiven(Event, frozen=True, kw_only=True):
 
 
 class AttemptLeased(Event, frozen=True, kw_only=True):
-    """An attempt continues under a lease: at its target, or as a command on a node or worker."""
+    """An attempt continues under a lease: at its target, or on a node or worker."""
 
     KINDS = ("reported",)
 

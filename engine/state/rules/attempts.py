@@ -19,7 +19,6 @@ from engine.model.runs.execution import (
     Status,
 )
 from engine.model.runs.reason import Reason
-from engine.state.command_leases import is_command, lease_to_former_leader
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -31,6 +30,7 @@ from engine.state.messages.executions import (
     RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
+from engine.state.node_leases import is_command, is_on_node, lease_to_former_leader
 from engine.state.remote_attempts import (
     confirms_stop,
     is_out_of_sight,
@@ -86,7 +86,15 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             if label.is_held:
                 continue
         if result.lease is not UNSET and context.rules.leases_accepted_attempts:
-            yield AttemptLeased(execution=_with_lease(execution, result, context))
+            # A node's late renewal must not replace the lease of a target that accepted the work.
+            if not result.lease.on_node or (execution.lease and execution.lease.on_node):
+                yield AttemptLeased(execution=_with_lease(execution, result, context))
+            continue
+        if not result.reached and _is_unsent(state, execution, reported, context):
+            unsent = structs.replace(result, outcome=_LOST, is_unsent=True)
+            yield from lose_attempt(state, execution, context, result.error, reported=unsent)
+            continue
+        if result.is_unsent:  # it was deferred and begun again, or taken over
             continue
         if execution.lease is not None:
             trace = merged_lease_trace(execution, result.trace, result.started_us)
@@ -100,6 +108,19 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
+
+
+def _is_unsent(state: State, run: Execution, result: AttemptResult, context: Context) -> bool:
+    """Return whether a former leader returns an attempt that has not reached its target."""
+    if not context.rules.leases_node_attempts or run.node != context.actor:
+        return False
+    is_leased = run.lease is not None and is_on_node(run, state.dispatched_version(run))
+    if result.is_unsent:
+        is_taken_over = run.lease is not None and is_tracked(state, run)
+        return result.started_us == run.attempt_started_us and not is_taken_over
+    # A protocol fails an attempt if the leadership ends while it connects or logs in.
+    is_temporary = result.outcome is AttemptOutcome.FAILED and result.retry_after_us is not None
+    return is_temporary and (is_leased or run.epoch < state.epoch)
 
 
 def recordable_result(result: AttemptResult, context: Context) -> AttemptResult:
@@ -169,6 +190,8 @@ def _with_lease(execution: Execution, result: AttemptResult, context: Context) -
     """Return the run with a new or renewed lease, while its target continues working."""
     previous = execution.lease
     assert result.lease is not UNSET
+    if previous and previous.on_node and not result.lease.on_node:  # the target takes over
+        previous = None
     lease = structs.replace(
         result.lease,
         heard_us=context.at,
@@ -307,12 +330,11 @@ def retry_scheduled(state: State, event: RetryScheduled) -> None:
 
 @decides(RecoverExecutions)
 def recover(state: State, command: RecoverExecutions, context: Context) -> Decision:
-    """Mark the attempts of earlier epochs as lost. This is a new leader's first command.
+    """Decide who finishes the attempts of earlier epochs. This is a new leader's first command.
 
-    It is unknown whether the targets received these attempts. Depending on the job's delivery
-    guarantee, an attempt is resent at once with the same run id, so that the target can deduplicate
-    it; or the target is queried first; or it is not resent. A command may still be running, so it
-    stays with its node. Remote work is tracked by the new leader.
+    The new leader tracks remote work. Any other attempt stays with its node if that is alive, and a
+    command does in any case, because it may still be running. The rest are lost, and their jobs'
+    delivery guarantees decide whether they are sent again.
     """
     if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
@@ -320,7 +342,9 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
     for execution in tuple(state.executions.values()):
         if execution.status is Status.RUNNING and execution.epoch < command.epoch:
             job = state.dispatched_version(execution)
-            if context.rules.leases_commands and is_command(job):
+            is_alive = context.rules.leases_node_attempts and execution.node in command.alive
+            stays = is_alive or (context.rules.leases_commands and is_command(job))
+            if stays and not is_tracked(state, execution):
                 yield AttemptLeased(execution=lease_to_former_leader(execution, job, context.at))
                 continue
             recovered += yield from _recover(state, execution, context)
@@ -371,7 +395,7 @@ def lose_attempt(
     job, sender = state.job_of(execution), state.dispatched_version(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
     follows: RetryScheduled | ExecutionEnded
-    if job.spec.guarantee is Guarantee.AT_MOST_ONCE:
+    if job.spec.guarantee is Guarantee.AT_MOST_ONCE and not result.is_unsent:
         follows = end_execution(
             sender, execution, Status.UNKNOWN, _in_doubt_reason(error), at, result
         )

@@ -22,13 +22,13 @@ from engine.model.runs.execution import (
 )
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import StepStatus, graph_of
-from engine.state.command_leases import is_command, mark_stopping
 from engine.state.flows import Abort
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
 from engine.state.messages.workflows import FlowAborted
+from engine.state.node_leases import is_command, mark_stopping
 from engine.state.outcomes import record_end
 from engine.state.remote_attempts import confirms_stop, lease_to_leader
 from engine.state.repair_progress import finish_item

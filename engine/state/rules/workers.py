@@ -22,7 +22,6 @@ from engine.model.runs.execution import (
 )
 from engine.state import caps
 from engine.state.broadcast import why_stranded
-from engine.state.command_leases import is_node_command
 from engine.state.machines import jobs_due_at_boot, on_machine
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import AttemptBegun
@@ -40,6 +39,7 @@ from engine.state.messages.workers import (
     WorkerJoined,
     WorkersHeard,
 )
+from engine.state.node_leases import is_on_node
 from engine.state.rules.attempts import finish_attempt, lose_attempt, recordable_result
 from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
@@ -355,7 +355,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
             continue
         ended += 1
         dispatched = state.dispatched_version(execution)
-        if context.rules.leases_commands and is_node_command(execution, dispatched):
+        if context.rules.leases_commands and is_on_node(execution, dispatched):
             yield from lose_attempt(state, execution, context)
         else:
             if context.rules.names_exceeded_timeouts:

@@ -4,7 +4,6 @@ import pytest
 from msgspec import structs
 
 from engine.model.runs.execution import Lease, Status
-from engine.state.command_leases import TAKEOVER_US
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
     Begin,
@@ -19,6 +18,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.workers import EndLeases, NoteWorkers, ReportAttempts
+from engine.state.node_leases import TAKEOVER_US
 from engine.state.worker_registry import SILENCE_US
 from tests.engine.state.test_workers import claim, command, fire, join, lead, result, waiting
 from tests.kit.jobs import SECOND, Log, new_job

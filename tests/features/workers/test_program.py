@@ -242,18 +242,21 @@ async def test_a_cancelled_command_is_terminated_and_reported(
     await serving
 
 
-async def test_a_second_worker_with_the_same_name_evicts_the_first(
+async def test_a_worker_exits_if_its_name_was_taken_while_it_was_disconnected(
     door: Door, tmp_path: Path, client: httpx.AsyncClient
 ) -> None:
+    edge = Edge(door.app)
     first = asyncio.create_task(
-        new_worker(cluster_client(Edge(door.app)), tmp_path / "1").serve(asyncio.Event())
+        new_worker(cluster_client(edge), tmp_path / "1").serve(asyncio.Event())
     )
     await wait_until(door.store.view.workers)
-    stop = asyncio.Event()
+    [original] = door.store.view.workers()
+    edge.is_cut, stop = True, asyncio.Event()
     second = asyncio.create_task(
         new_worker(cluster_client(Edge(door.app)), tmp_path / "2").serve(stop)
     )
-    await pending_run(door, client)  # wakes both workers
+    await wait_until(lambda: door.store.view.worker(original.name).session != original.session)
+    edge.is_cut = False
     with pytest.raises(NameTaken, match="another process"):
         await first
     stop.set()

@@ -61,6 +61,7 @@ class MixNode(SimNode):
             clock=self.store.log_time,
             may_send=self.port.lease_valid,
             on_results=self.outbox.put,
+            on_unsent=self.outbox.put_unsent,
         )
 
     def _send(self, request: Request) -> Response:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import asyncio
+from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from copy import copy
 from pathlib import Path
@@ -22,6 +23,8 @@ from engine.core.files import write_atomically
 log = structlog.get_logger(__name__)
 
 TIMEOUT_S: Final = 10.0
+PROBE_S: Final = 2.0
+"""How often a node with an open request is probed, and how long it has to respond."""
 STATE_CODES: Final = ("CONFLICT", "NOT_FOUND")
 """Error codes about the worker's registration. Nodes that are not upgraded also return them."""
 T = TypeVar("T")
@@ -119,12 +122,15 @@ class ClusterClient:
         nodes = copy(self._nodes)
         timeout = nodes.timeout(TIMEOUT_S + patience_s)
         denials: list[Denied] = []
+        untried = set(nodes.urls)
 
         async def send(node: str) -> T:
+            untried.discard(node)
             try:
-                response = await self._clients[node].request(
+                request = self._clients[node].request(
                     method, node + path, content=content, timeout=timeout
                 )
+                response = await (self._unless_frozen(node, request) if untried else request)
                 if response.is_success:
                     data = msgspec.convert(data_of(response), answer)
                     self._was_accepted = True
@@ -155,6 +161,30 @@ class ClusterClient:
             if len(denials) * 2 > len(self._members or nodes.urls):
                 raise denials[0] from None
             raise NoNodeAvailable(error.reason) from None
+
+    async def _unless_frozen(
+        self, node: str, request: Coroutine[Any, Any, httpx.Response]
+    ) -> httpx.Response:
+        """Await a response, but raise `httpx.TimeoutException` if the node stops responding."""
+        response, probe = asyncio.create_task(request), asyncio.create_task(self._probe(node))
+        try:
+            await asyncio.wait({response, probe}, return_when=asyncio.FIRST_COMPLETED)
+            if response.done():
+                return response.result()
+            raise httpx.TimeoutException("the node does not respond")
+        finally:
+            response.cancel()
+            probe.cancel()
+
+    async def _probe(self, node: str) -> None:
+        """Return once a node is silent. Any response or refusal shows that it is not."""
+        while True:
+            await asyncio.sleep(PROBE_S)
+            try:
+                await self._clients[node].get(f"{node}/live", timeout=PROBE_S)
+            except httpx.HTTPError as error:
+                if isinstance(error, httpx.TimeoutException):
+                    return
 
 
 def _denial(response: httpx.Response) -> Denied:

@@ -1,4 +1,4 @@
-"""Leases that keep a command's attempt open until its processes have ended.
+"""Leases that keep an attempt open until its node has finished it.
 
 An attempt stays open while its command is being stopped, and while a former leader may still be
 running it. It keeps its permits meanwhile, so nothing that it excludes can start beside it.
@@ -33,14 +33,21 @@ def is_node_command(execution: Execution, job: Job) -> bool:
     return is_command(job) and not (execution.lease and execution.lease.worker)
 
 
+def is_on_node(execution: Execution, job: Job) -> bool:
+    """Return whether a running attempt stays with its node, whichever node leads."""
+    return bool(execution.lease and execution.lease.on_node) or is_node_command(execution, job)
+
+
 def takeover_us(job: Job) -> int:
     """Return how long the cluster waits for a silent node to terminate a job's command."""
     return TAKEOVER_US + extra_grace_us(job.spec)
 
 
 def lease_to_former_leader(execution: Execution, job: Job, at: Instant) -> Execution:
-    """Return the attempt with a lease that the former leader renews while its command runs."""
+    """Return the attempt with a lease that the former leader renews until it has a result."""
     lease = Lease(silence_us=takeover_us(job), heard_us=at)
+    if not is_command(job):
+        lease = structs.replace(lease, on_node=True, stop_reason=execution.stop_reason)
     return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease)
 
 

@@ -1,0 +1,69 @@
+"""Keeps a second process from taking the name of a worker that is still connected."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from msgspec import Struct
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import node_services
+from app.api.internal import internal_router, read_message
+from app.api.problems import answer
+from app.features.workers.wiring import worker_service
+from app.features.workers.worker_service import NEXT_CLAIM_S
+from app.node.context import NodeContext
+from app.node.peers import request_peer
+from app.writes.refused import Refused
+from engine.core.lazy_imports import httpx
+
+router = internal_router()
+
+
+class WorkerSession(Struct):
+    """One process of a worker."""
+
+    name: str
+    session: str
+
+
+@router.post("/worker-connected")
+async def worker_connected(request: Request) -> Response:
+    """Report whether a worker's process is claiming runs from this node."""
+    worker = await read_message(request, WorkerSession, "body", "send a name and session")
+    service = node_services(request).context.get(worker_service)
+    return answer(await service.is_connected(worker.name, worker.session))
+
+
+async def refuse_clone(node: NodeContext, name: str, session: str, actor: str) -> None:
+    """Raise `Refused` if another process of the caller claims runs under this name on any node."""
+    worker = node.view.worker(name)
+    if (
+        not worker
+        or worker.session == session
+        or worker.by != actor
+        or worker.is_silent(node.clock.now_us())
+    ):
+        return
+    own = node.get(worker_service).is_connected(name, worker.session)
+    others = (_is_connected_to(node, url, name, worker.session) for url in node.peers.urls())
+    if any(await asyncio.gather(own, *others)):
+        # It names no field, so workers of every release keep trying instead of exiting.
+        remedy = "stop that process, or give this one another name with --name"
+        raise Refused("CONFLICT", f"another process is connected as the worker {name}; {remedy}")
+
+
+async def _is_connected_to(node: NodeContext, url: str, name: str, session: str) -> bool:
+    with suppress(httpx.HTTPError):
+        response = await request_peer(
+            url,
+            node.peer_tokens,
+            "POST",
+            "/internal/worker-connected",
+            timeout_s=NEXT_CLAIM_S + 1,
+            json={"name": name, "session": session},
+        )
+        return response.is_success and bool(response.json()["data"])
+    return False
