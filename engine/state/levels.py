@@ -124,6 +124,7 @@ class Rules:
         self.knows_machines: Final = level >= 6
         self.shares_settings: Final = level >= 6
         self.assigns_member_ids: Final = level >= 6
+        self.leases_node_attempts: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
         self.records_attempt_reports: Final = level >= 6
