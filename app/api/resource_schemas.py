@@ -58,6 +58,12 @@ COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
             ),
         )
     },
+    "rule": {
+        "covered_namespaces": (
+            list[str],
+            Field([], description="The namespaces whose jobs the rule reports, or * for all."),
+        )
+    },
     "trigger": {
         "unwatched": (
             bool,

@@ -8,9 +8,11 @@ from collections.abc import Iterable, Sequence
 import structlog
 
 from app.api.problems import not_found
+from app.auth.keys import personal_name
 from app.auth.scoped.capabilities import may_fill
 from app.node.services import Services
 from app.node.watched_folders import WatchedFolders
+from app.writes.selectors import covered_namespaces
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS, Kind
@@ -28,6 +30,8 @@ def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
         Refusal: NOT_FOUND if there is no such resource.
     """
     resource = services.view.resource(kind.key(ref))
+    if resource is None and kind.name == "key":
+        resource = services.view.resource(kind.key(personal_name(services.access.person, ref)))
     if resource is None:
         raise not_found(kind.name, ref, f"use a name listed by GET /api/v1/{kind.plural}")
     return resource
@@ -70,6 +74,8 @@ def _add_derived_fields(
     elif kind.name == "user":
         document["has_password"] = bool(services.callers.password_of(resource.name))
         document["sso_binding"] = _sso_binding(services, resource.name)
+    elif kind.name == "rule":
+        document["covered_namespaces"] = covered_namespaces(services.context.view, resource)
     elif kind.name == "bin":
         is_shown = may_fill(services.access, resource)
         document["capture_path"] = BinSpec.address(resource) if is_shown else ""

@@ -6,6 +6,7 @@ A secret is shown once, and is stored only as a hash with its expiry time.
 from __future__ import annotations
 
 import hashlib
+import re
 import secrets
 from collections.abc import Mapping
 from datetime import datetime
@@ -24,6 +25,11 @@ HASHES: Final = "hashes"
 def new_key_secret() -> str:
     """Generate a new secret for an API key."""
     return PREFIX + secrets.token_urlsafe(BYTES)
+
+
+def personal_name(owner: str, name: str) -> str:
+    """Return the name of a personal key whose plain name another owner has taken."""
+    return f"{re.sub('[@+]', '-', owner)}.{name}"
 
 
 def digest(text: str) -> str:

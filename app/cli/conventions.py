@@ -9,8 +9,12 @@ from functools import cache, wraps
 from typing import Annotated, Any, Final
 
 import typer
+from typer._click.core import ParameterSource
+from typer._click.globals import get_current_context
 from typer.core import TyperGroup
 from typer.main import get_command
+
+from app.cli.home import home_namespace
 
 QUALIFIED_NAME: Final = "namespace/name"
 """An argument whose help contains this text also takes its namespace from `-n`."""
@@ -40,7 +44,7 @@ def with_global_options(command: Any, root: Any) -> Any:
     return command
 
 
-def with_namespace_option(command: Any) -> Any:
+def with_namespace_option(command: Any, group: str) -> Any:
     """Return a command with `-n`, if it takes a job or another `namespace/name` and has no `-n`."""
     names = [
         parameter.name
@@ -57,14 +61,16 @@ def with_namespace_option(command: Any) -> Any:
         if namespace and not any(values[name] for name in names):
             raise typer.BadParameter("it applies to a name, and none is given", param_hint="-n")
         for name in names:
-            values[name] = _map_refs(lambda ref: qualified(ref, namespace), values[name])
+            values[name] = _map_refs(
+                lambda ref: qualified(ref, namespace, values.get("kind") or group), values[name]
+            )
         return callback(**values)
 
     command.params, command.callback = [*command.params, _namespace_option()], run
     return command
 
 
-def with_qualified_jobs(command: Any) -> Any:
+def with_qualified_jobs(command: Any, group: str) -> Any:
     """Return a command in which a job that is named alone is in the namespace of `-n`."""
     names = [parameter.name for parameter in command.params if parameter.metavar == JOB]
     option = next((parameter for parameter in command.params if "-n" in parameter.opts), None)
@@ -75,9 +81,27 @@ def with_qualified_jobs(command: Any) -> Any:
     @wraps(callback)
     def run(**values: Any) -> Any:
         def qualify(ref: str) -> str:
-            return ref if "/" in ref else qualified(ref, values[option.name])
+            return ref if "/" in ref else qualified(ref, values[option.name], group)
 
         return callback(**values | {name: _map_refs(qualify, values[name]) for name in names})
+
+    command.callback = run
+    return command
+
+
+def with_home_default(command: Any) -> Any:
+    """Return a command whose `-n` defaults to the home namespace instead of `default`."""
+    if not any(
+        option.name == "namespace" and option.default == "default" for option in command.params
+    ):
+        return command
+    command, callback = copy(command), command.callback
+
+    @wraps(callback)
+    def run(**values: Any) -> Any:
+        if get_current_context().get_parameter_source("namespace") is ParameterSource.DEFAULT:
+            values["namespace"] = home_namespace() or "default"
+        return callback(**values)
 
     command.callback = run
     return command
@@ -95,12 +119,16 @@ def is_id(ref: str) -> bool:
     return bool(_ID.fullmatch(ref))
 
 
-def qualified(ref: str, namespace: str | None) -> str:
+def qualified(ref: str, namespace: str | None, kind: str = "") -> str:
     """Return a name as `namespace/name`. An ID or a URL stays as it is.
+
+    The default is the home namespace, except for a query, which the node finds by its name alone.
 
     Raises:
         typer.BadParameter: the name is in another namespace.
     """
+    if not (namespace or "/" in ref or is_id(ref) or kind in ("query", "queries")):
+        namespace = home_namespace(kind)
     if not namespace or is_id(ref) or ref.startswith(f"{namespace}/") or "://" in ref:
         return ref
     if "/" in ref:

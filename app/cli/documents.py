@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from app.cli.files import read_text
+from app.cli.home import home_namespace
 from app.cli.session import REFUSED, WRONG_USAGE, print_notice, print_warning, refuse
 from app.formats.text import file_display_name
 from app.sdk.chronos_client.values import job_ref as job_ref
@@ -52,6 +53,8 @@ def read_files(
             if is_scoped and document.setdefault("namespace", namespace) != namespace:
                 reason = f"is in the namespace {document['namespace']}, not {namespace}"
                 raise InvalidDocument([Problem(location, reason, "leave out -n")])
+            if "namespace" not in document and (home := home_namespace(document.get("kind", ""))):
+                document["namespace"] = home
             entries.append(FileDocument(document, location))
     return entries if kind in ("", "job") else _last_definitions(entries)
 

@@ -23,7 +23,12 @@ from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
 from app.cli.completion import add_completion
-from app.cli.conventions import with_global_options, with_namespace_option, with_qualified_jobs
+from app.cli.conventions import (
+    with_global_options,
+    with_home_default,
+    with_namespace_option,
+    with_qualified_jobs,
+)
 from app.cli.files import Encoding, remember_encoding
 from app.cli.guidance import GUIDANCE, add_hint, common_commands, examples_of, suggest_commands
 from app.cli.parameters import convert_simple_values, hide_types_of_flags
@@ -119,7 +124,8 @@ class FeatureCommands(TyperGroup):
             if (command := self.commands.get(word) or self._find(word)) is not None:
                 command.epilog = examples_of(self.prefix + word) or command.epilog
                 add_completion(command)
-                return with_namespace_option(with_qualified_jobs(command))
+                command = with_qualified_jobs(with_home_default(command), self.name or "")
+                return with_namespace_option(command, self.name or "")
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)
         return group if isinstance(group, TyperGroup) else None

@@ -62,7 +62,9 @@ class Account:
 
     def warnings(self, label: str, *, dry_run: bool) -> list[str]:
         """Return sentences about the runs that are skipped or do not reach a job."""
-        undo = f"delete the import with chronosctl cluster history delete-import {label}"
+        undo = (
+            f"delete the import with chronosctl cluster history delete-import {label} -n NAMESPACE"
+        )
         jobs, warnings = self.jobs.values(), []
         if self.steps:
             warnings.append(f"Skipped {counted(self.steps, 'step')} of Slurm jobs.")

@@ -63,6 +63,11 @@ def has_node_url() -> bool:
     return bool(os.environ.get(URL, "").strip())
 
 
+def chosen_namespace() -> str:
+    """Return the namespace that the user has chosen as their home, or ""."""
+    return os.environ.get("CHRONOS_DEFAULT_NAMESPACE", "").strip()
+
+
 def user_config_dir() -> Path:
     """Return the directory in which Chronos programs store the user's own configuration."""
     return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "chronos"

@@ -94,11 +94,12 @@ class Console:
 
     def default_namespace_for(self, permission: str) -> str:
         """Suggest a namespace for a new resource: one in which the user has the permission."""
-        for namespace in filter(None, (self.namespace, DEFAULT)):
+        home: str = st.session_state.get(WHO, {}).get("home_namespace", DEFAULT)
+        for namespace in filter(None, (self.namespace, home)):
             if self.may(permission, namespace):
                 return namespace
         scope = st.session_state[WHO]["permissions"].get(permission) or {}
-        return next(iter(scope.get("namespaces") or ()), DEFAULT)
+        return next(iter(scope.get("namespaces") or ()), home)
 
     def choose_zone(self) -> None:
         """Show the time zone selector. The choice is stored in the URL and the session."""

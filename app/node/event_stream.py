@@ -26,6 +26,7 @@ from engine.core.ids import JobId
 from engine.core.supervisor import supervised_thread
 from engine.core.waiting import wait_for_event
 from engine.model.jobs.job import Document, Job
+from engine.model.runs.execution import Execution
 from engine.state.event_documents import EventContext
 from engine.state.messages import EVENTS, Committed
 from engine.state.messages.executions import AttemptEnded
@@ -39,6 +40,7 @@ _END: Final = 10**9
 KINDS: Final = tuple(sorted({kind for event in EVENTS.values() for kind in event.KINDS}))
 """All kinds of live event, for runs, jobs and the cluster."""
 
+FindRunJob = Callable[[Execution], Job | None]
 FindJob = Callable[[JobId], Job | None]
 
 
@@ -99,11 +101,15 @@ class LiveHub:
 
     Args:
         find_job: returns the current job for an ID, to name jobs in events that only have the ID.
+        find_run_job: returns the job version of an open run.
         ring: the number of events to keep.
     """
 
-    def __init__(self, find_job: FindJob, *, ring: int = RING_SIZE):
+    def __init__(
+        self, find_job: FindJob, *, find_run_job: FindRunJob = lambda _: None, ring: int = RING_SIZE
+    ):
         self._find_job = find_job
+        self._find_run_job = find_run_job
         self._ring_max = ring
         self._ring: deque[LiveEvent] = deque(maxlen=ring)
         self._waiting: deque[tuple[int, Committed]] = deque(maxlen=ENTRIES_WAITING_MAX)
@@ -187,7 +193,7 @@ class LiveHub:
     def _render_entry(self, committed: Committed) -> bool:
         surplus = max(0, len(committed.events) - self._ring_max)
         try:
-            happenings = list(describe(committed, self._find_job, surplus))
+            happenings = list(describe(committed, self._find_job, surplus, self._find_run_job))
         except Exception:
             # An event that cannot be rendered must not block the events after it.
             log.exception("live event could not be rendered", index=committed.index)
@@ -266,14 +272,19 @@ class LiveHub:
             return sum(follower.caller == caller for follower in self._followers)
 
 
-def describe(committed: Committed, find_job: FindJob, first: int = 0) -> Iterator[LiveEvent]:
+def describe(
+    committed: Committed,
+    find_job: FindJob,
+    first: int = 0,
+    find_run_job: FindRunJob = lambda _: None,
+) -> Iterator[LiveEvent]:
     """Render the events of one log entry, starting at position `first`.
 
     The end of an attempt is not a separate event. Its result is included in the event that it
     caused.
     """
     timestamp = rfc3339(committed.at)
-    reading = EventContext(committed.at, committed.actor, find_job)
+    reading = EventContext(committed.at, committed.actor, find_job, find_run_job=find_run_job)
     for position, event in enumerate(committed.events):
         if isinstance(event, AttemptEnded):
             reading = reading._replace(ended=event.result)

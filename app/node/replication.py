@@ -21,6 +21,7 @@ from engine.history.queries.history import Queries
 from engine.history.retention.policy import retention_of
 from engine.history.store import History
 from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.membership import (
     FILE,
@@ -117,7 +118,7 @@ class Replication:
             tokens=tokens,
             erased=self._erased_names,
         )
-        self.live = LiveHub(self._job)
+        self.live = LiveHub(self._job, find_run_job=self._run_job)
         self.replica = Replica(
             watermark=lambda: self.history.progress.watermark,
             on_gap=self.feed.gap,
@@ -192,6 +193,9 @@ class Replication:
 
     def _nodes(self) -> list[NodeRegistered]:
         return self.view.members()
+
+    def _run_job(self, run: Execution) -> Job | None:
+        return self.view.sent_by(run)
 
     def _job(self, ref: str) -> Job | None:
         return self.view.job(ref)

@@ -17,7 +17,7 @@ from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
-from app.writes.selectors import scoped_job
+from app.writes.selectors import scoped_job, warn_about_reach
 from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
@@ -167,6 +167,7 @@ class Jobs:
         spec, enabled = self._parse(document, job)
         if shared is None and not is_restored:
             spec = scoped_job(spec, job.spec, actor, document if said is None else said)
+        warn_about_reach(self._view, spec)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
@@ -193,6 +194,10 @@ class Jobs:
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
                 warn_about_selectors(self._view, present, renamed, actor)
+            if spec.namespace != present.namespace and self._view.open_executions(job.id):
+                reason = f"started workflow runs and running attempts stay in {present.namespace}"
+                hint = f"waiting runs and retries continue in {spec.namespace} unless cancelled"
+                warn(spec, Problem("namespace", reason, hint))
             keeps = spec.has_same_fire_times(present.spec) and enabled
             if enabled and not (keeps and present.enabled):
                 self._fires.warn_if_passed(spec)
@@ -338,6 +343,14 @@ class Jobs:
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        calendar = self._view.calendar(spec.calendar) if spec.calendar else None
+        is_kept = stored and (stored.namespace, stored.spec.calendar) == (
+            spec.namespace,
+            spec.calendar,
+        )
+        if calendar and calendar.namespace and calendar.namespace != spec.namespace and not is_kept:
+            reason = f"{calendar.name} belongs to the namespace {calendar.namespace}"
+            raise InvalidDocument([Problem("calendar", reason, "use a shared calendar, or a copy")])
         if spec.schedule_seed and not self._level.rules.knows_machines:
             warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
             spec = structs.replace(spec, schedule_seed="")
@@ -443,6 +456,7 @@ class Jobs:
                     spec = structs.replace(spec, written=identity.written)
                 else:
                     spec = scoped_job(spec, None, actor, document)
+                    warn_about_reach(self._view, spec)
                     check_request(spec)
                     identity = ReplicatedJobData(job_id(request_id, position), 1)
                     spec = self._with_written_fields(spec, document)

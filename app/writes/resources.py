@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import compress
 from secrets import token_urlsafe
 from typing import Any
 
@@ -13,7 +14,7 @@ from msgspec import structs
 
 from app.node.keyring import Keyring
 from app.writes.namesakes import FindHistory, FindVersion, restored_resource, saved_at
-from app.writes.policies import Policies
+from app.writes.policies import Policies, add_warning
 from app.writes.proposer import Proposer
 from app.writes.references import (
     git_referrers,
@@ -25,17 +26,29 @@ from app.writes.references import (
     warn_about_restored_selectors,
 )
 from app.writes.refused import Refused, refused
-from app.writes.selectors import scoped_rule
+from app.writes.selectors import scoped_rule, warn_about_reach
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.secrets.substitution import Secret
+from engine.guard.caller import access_of, responsible_user
+from engine.guard.need import Need
 from engine.model.connection import Connection
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.vault import Vault
-from engine.model.kinds import Kind, ValidatedResource
+from engine.model.kinds import KINDS, Kind, ValidatedResource
 from engine.model.kinds.bin import KEY
 from engine.model.kinds.exception import with_existing_approval
 from engine.model.kinds.vault import vault_of
-from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
+from engine.model.resource import (
+    BIN,
+    CONNECTION,
+    NAMESPACE,
+    SECRET,
+    VAULT,
+    Resource,
+    as_written,
+    key_of,
+    owning_namespace,
+)
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.rules.audit import HOLD
 from engine.state.view import View
@@ -186,7 +199,8 @@ class Resources:
                 ]
         InvalidDocument.raise_if_any(problems)
         # Check permissions before any lookup, because the response would reveal what exists.
-        self._check_permissions(written, actor)
+        included = [not self._is_read_only_copy(item, actor) for item in written]
+        self._check_permissions([*compress(written, included)], actor)
         keys = {key_of(item.kind, item.namespace, item.name) for item in written}
         for index, item in enumerate(written):
             for ref in item.refs:
@@ -213,7 +227,7 @@ class Resources:
             for item, existing in zip(written, stored, strict=True)
         ]
         if not dry_run and {*results} - {"unchanged"}:
-            drafts = tuple(map(self._draft, written, stored))
+            drafts = tuple(compress(map(self._draft, written, stored), included))
             outdated = await self._find_outdated(written)
             command = ApplyResources(save=drafts, outdated=outdated)
             await self._proposer.propose(command, actor, request_id)
@@ -221,10 +235,33 @@ class Resources:
 
     def _read(self, kind: Kind, document: Mapping[str, Any], actor: str) -> ValidatedResource:
         written = kind.read(document)
-        if kind.name != "rule":
-            return written
         stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
-        return scoped_rule(written, stored, actor, is_explicit="namespaces" in document)
+        if kind.name == "schema" and "namespaces" not in document:
+            own = access_of(actor).namespaces_with("schema:create").only
+            if namespaces := stored.body.get("namespaces") if stored else own and [own]:
+                return written._replace(body=written.body | {"namespaces": namespaces})
+        if kind.name == "rule":
+            written = scoped_rule(written, stored, actor, is_explicit="namespaces" in document)
+            rule = self._draft(written, stored).as_resource()
+            warn_about_reach(self._view, structs.replace(rule, own=stored.own if stored else {}))
+        return written
+
+    def _is_read_only_copy(self, written: ValidatedResource, actor: str) -> bool:
+        """Return whether a document repeats a resource that the caller may read but not change.
+
+        Its secrets must be redacted, or the response would confirm a guess.
+        """
+        kind, access = KINDS[written.kind], access_of(actor)
+        stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
+        if stored is None:
+            return False
+        namespace = owning_namespace(stored)
+        read = Need(kind.permission("read"), stored.name if kind.name == NAMESPACE else namespace)
+        return (
+            (written.body, written.secrets) == (stored.body, dict.fromkeys(stored.sealed, HIDDEN))
+            and access.permits(read)
+            and not access.permits(Need(kind.permission("update"), namespace))
+        )
 
     async def _unmatched_holds(
         self, written: Sequence[ValidatedResource], jobs: Collection[str] = ()
@@ -345,8 +382,19 @@ class Resources:
         """
         # The state machine deletes them too, but only once all nodes are upgraded.
         keys = self._view.resources("key") if resource.kind == "user" else ()
-        user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
-        command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
+        user_keys = {key.key for key in keys if key.body.get("owner") == resource.name}
+        for key in keys:
+            if (
+                "join_token" in key.own
+                and responsible_user(self._view, key.updated_by) == resource.name
+            ):
+                effect = "stays valid until it expires or you revoke it"
+                if key.own["role"] == "node":  # it gives access to all of the cluster's data
+                    user_keys.add(key.key)
+                    effect = "is revoked"
+                message = f"the join token {key.name}, which {resource.name} created, {effect}"
+                add_warning("key", ("", key.name), "name", message)
+        command = ApplyResources(delete=(resource.key, *sorted(user_keys)), comment=comment)
         managed = git_referrers(self._view, resource)
         await self._proposer.propose(command, actor, request_id)
         warn_about_git(resource, managed, actor)

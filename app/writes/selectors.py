@@ -10,7 +10,7 @@ release gave those a wider scope. The response names the scope that such a team'
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -24,9 +24,10 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import JobSpec
 from engine.model.kinds import NAME, ValidatedResource
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
-from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec
+from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec, channel_keys
 from engine.model.pause import Scope, ScopeKind
 from engine.model.resource import FROM_0_1_2, Resource, key_of
+from engine.state.view import View
 
 _OWN_NAMESPACE_ALERTS: Final = frozenset({AlertKind.SUCCEEDED, AlertKind.APPROVAL})
 _CLUSTER_WIDE_REPORTS: Final = ("capacity", "failures", "reliability", "weekly")
@@ -38,6 +39,36 @@ def _has_everywhere(actor: str, *permissions: str) -> bool:
 
 def _only_reads_everywhere(actor: str, write_permission: str) -> bool:
     return _has_everywhere(actor, "execution:read") and not _has_everywhere(actor, write_permission)
+
+
+def covered_namespaces(view: View, source: Resource | JobSpec) -> list[str]:
+    """Return the namespaces whose runs an alert rule or a report job reports; `*` means all."""
+    if isinstance(source, JobSpec):
+        return [source.report.scope or ANY_NAMESPACE] if source.report else []
+    spec, own = RuleSpec.model_construct(**source.body), source.namespace
+    is_open = not (spec.namespaces or _has_selectors(spec) or keeps_earlier_scope(view, source))
+    notified = {key.split("/")[1] for key in recipients_of(view, spec, own)}
+    if is_open and own != GLOBAL_CHANNEL_NAMESPACE and notified == {own}:
+        return [own]
+    return [name or ANY_NAMESPACE for name in spec.reads(own)]
+
+
+def warn_about_reach(view: View, source: Resource | JobSpec) -> None:
+    """Warn if a rule or report reaches beyond its namespace, as those in `default` are meant to."""
+    own, covered = source.namespace, covered_namespaces(view, source)
+    if own == GLOBAL_CHANNEL_NAMESPACE or {own}.issuperset(covered):
+        return
+    scope = "all namespaces" if ANY_NAMESPACE in covered else ", ".join(covered)
+    text = f"{source.name} covers {scope}; to limit it, set"
+    if isinstance(source, Resource):
+        add_warning(
+            "rule", (own, source.name), "namespaces", f"the rule {text} namespaces: [{own}]"
+        )
+        return
+    message = f"the report of {text} namespace: {own}"
+    if source.report and source.report.channel:
+        message += f"; until then, it needs the channel default/{source.report.channel}"
+    add_warning("job", (own, source.name), "dispatch.report.namespace", message)
 
 
 def scoped_rule(
@@ -55,8 +86,8 @@ def scoped_rule(
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
     namespaces = _rule_namespaces(rule, spec, before, actor, is_explicit=is_explicit)
-    keeps_earlier_scope = stored and FROM_0_1_2 in stored.own and not namespaces
-    if spec.is_cluster_wide and not keeps_earlier_scope:
+    is_from_0_1_2 = stored and FROM_0_1_2 in stored.own and not namespaces
+    if spec.is_cluster_wide and not is_from_0_1_2:
         is_team = _only_reads_everywhere(actor, "rule:update" if before else "rule:create")
         _warn_about_rule(rule, spec, namespaces, names_any_scope=is_team and not is_explicit)
     return rule._replace(body=rule.body | {"namespaces": namespaces}) if namespaces else rule
@@ -125,7 +156,7 @@ def _may_omit_namespaces(
 def _warn_about_rule(
     rule: ValidatedResource, spec: RuleSpec, namespaces: list[str], *, names_any_scope: bool
 ) -> None:
-    """Name the scope of a rule whose selectors could match a job of any namespace."""
+    """Warn if a rule is limited to some namespaces, although its selectors could match any."""
     own = rule.namespace
     has_own_channel = own != GLOBAL_CHANNEL_NAMESPACE and any(
         name.removeprefix("@").rpartition("/")[0] in ("", own) for name in spec.channels
@@ -133,12 +164,10 @@ def _warn_about_rule(
     widen = 'to cover all namespaces, set namespaces: ["*"]'
     if has_own_channel and not (namespaces or _has_selectors(spec)):
         scope = f"reports only the jobs of {own} to the channels of {own}; {widen}"
-    elif not names_any_scope:
-        return
-    elif namespaces and ANY_NAMESPACE not in namespaces:
+    elif names_any_scope and namespaces and ANY_NAMESPACE not in namespaces:
         scope = f"covers only the jobs of {', '.join(namespaces)}; {widen}"
     else:
-        scope = f"covers all namespaces; to limit it, set namespaces: [{own}]"
+        return
     add_warning("rule", (own, rule.name), "namespaces", f"the rule {rule.name} {scope}")
 
 
@@ -162,12 +191,8 @@ def scoped_job(
         namespace = spec.namespace
     else:
         namespace = "" if _has_everywhere(actor, "execution:read") else spec.namespace
-    if is_team:
-        scope = (
-            f'only the jobs of {namespace}; to cover all namespaces, set namespace: ""'
-            if namespace
-            else f"all namespaces; to limit it, set namespace: {spec.namespace}"
-        )
+    if is_team and namespace:
+        scope = f'only the jobs of {namespace}; to cover all namespaces, set namespace: ""'
         message = f"the report of {spec.name} covers {scope}"
         add_warning("job", (spec.namespace, spec.name), "dispatch.report.namespace", message)
     return structs.replace(spec, report=structs.replace(report, namespace=namespace))
@@ -187,3 +212,22 @@ def scoped_pause(scope: Scope, actor: str) -> Scope:
         reason = "is needed for a tag, because you may pause jobs in several namespaces"
         raise InvalidDocument([Problem("namespace", reason, "create one pause for each namespace")])
     return replace(scope, namespace=min(own.names, default=""))
+
+
+def keeps_earlier_scope(view: View, rule: Resource) -> bool:
+    """Return whether an alert rule is from 0.1.2 or earlier, and may still read all namespaces.
+
+    A rule is suspended if its owner may not read them, but that check needs an owner.
+    """
+    if FROM_0_1_2 not in rule.own:
+        return False
+    ownership = view.ownerships().get(rule.key)
+    return ownership is None or bool(ownership.owner)
+
+
+def recipients_of(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:
+    for key in channel_keys(spec.channels, namespace):
+        if (rota := view.resource(key)) and rota.kind == "rota":
+            yield from rota.refs
+        else:
+            yield key

@@ -118,6 +118,11 @@ class Access:
             self.where_unconditional(permission).is_everywhere for permission in permissions()
         )
 
+    @cached_property
+    def only_namespace(self) -> str:
+        """The namespace to which all of this access is limited, or ""."""
+        return union(map(self.namespaces_with, permissions())).only
+
     def _grants_for(self, permission: str) -> tuple[_PermissionGrant, ...]:
         """Return the grants of one permission, computing and caching them on first use."""
         cached = self._grants_by_permission.get(permission)

@@ -16,7 +16,7 @@ from engine.model.kinds.key import KeySpec
 from engine.model.kinds.role import RoleSpec, permissions
 from engine.model.kinds.team import TeamSpec
 from engine.model.kinds.user import UserSpec
-from engine.model.resource import key_of
+from engine.model.resource import Resource, key_of
 
 GRANT_ANYTHING: Final = Need("admin:roles")
 """The permission that lets a caller grant any role, even one that they lack."""
@@ -96,6 +96,20 @@ def access_granted_by(
     yield GrantedAccess(_access(known, now - before, before - now))
     if kind == "user" and is_opened:
         yield GrantedAccess(_access(known, bindings_of(known, name, now)), name)
+
+
+def reaches_beyond_namespace(known: StateLookup, after: Resource, before: Resource | None) -> bool:
+    """Return whether saving a namespace's team or API key could affect the rest of the cluster.
+
+    Any workflow may name a new team as its approver. A denial in one namespace takes away a
+    cluster-wide permission, and a role that does not exist yet may come to grant anything.
+    """
+    if (bindings := _BINDINGS.get(after.kind)) is None:
+        return False
+    added = bindings(after.name, after.body) - bindings(after.name, before.body if before else {})
+    roles = (_role(known, binding.role) for binding in added)
+    is_team = after.kind == "team"
+    return (is_team and not before) or any(not role or (is_team and role.denied) for role in roles)
 
 
 def bindings_of(known: StateLookup, person: str, direct: frozenset[Binding]) -> frozenset[Binding]:

@@ -25,6 +25,11 @@ class NamespaceSet:
         """Whether the set contains every namespace, including future ones."""
         return self.others and not self.names
 
+    @property
+    def only(self) -> str:
+        """The set's namespace if it has exactly one, or else ""."""
+        return min(self.names) if len(self.names) == 1 and not self.others else ""
+
     def except_for(self, excluded: NamespaceSet) -> NamespaceSet:
         """Return the namespaces in this set that are not in the other one."""
         return self.within(NamespaceSet(excluded.names, not excluded.others))

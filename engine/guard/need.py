@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
+from engine.model.calendar import Calendar
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.finding import Finding
 from engine.model.incident import Incident
@@ -60,6 +61,14 @@ class StateLookup(Protocol):
         """Return an unfinished run by its id, or None."""
         ...
 
+    def sent_by(self, execution: Execution) -> Job | None:
+        """Return the job version that an unfinished run uses."""
+        ...
+
+    def calendar(self, name: str) -> Calendar | None:
+        """Return a calendar by its name, or None."""
+        ...
+
     def pauses(self) -> Iterable[Pause]:
         """Return all pauses of job scheduling."""
         ...
@@ -107,6 +116,14 @@ def needs_on_job(permission: str, job: Job | None) -> list[Need]:
     # Do not reveal the job's id, with which others could report its runs.
     permission = permission_for_spec(permission, job.spec)
     return [Need(permission, job.namespace, job.spec.tags, job.updated_by, "such job")]
+
+
+def job_of_run(known: StateLookup, run_id: str) -> Job | None:
+    """Return the job that decides access to an open run: after a move, the run's own version."""
+    if (run := known.execution(run_id)) is None:
+        return None
+    current, own = known.job(run.job_id), known.sent_by(run)
+    return current if current and (not own or own.namespace == current.namespace) else own
 
 
 def permission_for_spec(permission: str, spec: JobSpec) -> str:

@@ -55,6 +55,15 @@ BUILT_IN: Final = {
     ),
 }
 """The built-in roles. Custom roles cannot use these names."""
+# No custom role can have a colon in its name, so none that an earlier release stored is hidden.
+BUILT_IN["namespace:admin"] = RoleSpec(
+    description="Also manages the secrets, connections, members and API keys of its namespaces.",
+    permissions=(
+        *BUILT_IN["operator"].permissions,
+        *("secret:*", "connection:*", "team:read", "team:update", "admin:users"),
+        *("exception:read", "experiment:read", "scaler:read"),
+    ),
+)
 
 
 def role_of(body: Mapping[str, Any]) -> RoleSpec:

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.clock import DAY_US
 from engine.core.english import CRON_WEEKDAYS
 from engine.core.ids import Instant
@@ -56,6 +58,7 @@ class Calendar:
         closed: the days closed by the country and the events, as resolved.
         spans: the spans closed by the events, as resolved.
         through_year: the last year for which they are resolved; 0 until they are.
+        namespace: the namespace that manages and uses it. Unset if all of them share it.
     """
 
     name: str
@@ -72,6 +75,7 @@ class Calendar:
     version: int = 0
     updated_at: Instant = 0
     updated_by: str = ""
+    namespace: str | UnsetType = UNSET
 
     @property
     def first_year(self) -> int:

@@ -7,12 +7,15 @@ from collections.abc import Mapping
 from datetime import date
 from typing import Any, Final
 
+from msgspec import UNSET
+
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.english import CRON_WEEKDAYS
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import NAME, WEEKDAYS, Calendar, iso_date
 from engine.model.jobs.job import Document
+from engine.model.validation.reader import NAME as NAMESPACE_NAME
 from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 
 _READ_ONLY: Final = (
@@ -54,7 +57,10 @@ def parse_calendar(document: Mapping[str, Any]) -> Calendar:
             f"{text} is listed in dates as well",
             "the date in only one of dates and open_dates",
         )
+    if (namespace := reader.text("namespace")) and not NAMESPACE_NAME.fullmatch(namespace):
+        reader.add_problem("namespace", f"{shown(namespace)} is not a name", "such as billing")
     calendar = Calendar(
+        namespace=namespace if "namespace" in document else UNSET,
         name=name or "-",
         description=reader.text("description"),
         weekend=_weekend(reader),
@@ -76,6 +82,7 @@ def calendar_document(calendar: Calendar) -> Document:
     """
     return {
         "name": calendar.name,
+        **({"namespace": calendar.namespace} if calendar.namespace else {}),
         "description": calendar.description,
         # List the days in the usual order, with Sunday last.
         "weekend": [WEEKDAYS[day] for day in sorted(calendar.weekend, key=lambda day: day or 7)],

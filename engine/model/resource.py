@@ -66,6 +66,23 @@ class Resource(Record, frozen=True, kw_only=True):
         return key_of(self.kind, self.namespace, self.name)
 
 
+def owning_namespace(resource: Resource) -> str:
+    """Return the namespace whose permissions apply to a resource, or "" for the cluster's.
+
+    A team, schema or API key belongs to a namespace if it applies only there. A key that names a
+    user or a certificate does not, because those are identities in the whole cluster.
+    """
+    body = resource.body
+    if (
+        resource.kind not in ("team", "schema", "key")
+        or body.get("owner")
+        or body.get("certificate")
+    ):
+        return resource.namespace
+    names = body.get("namespaces", ())
+    return str(names[0]) if len(names) == 1 and "*" not in names else ""
+
+
 def as_written(resource: Resource) -> Document:
     """Return a resource as an editable document, without defaults and with secrets redacted."""
     namespace_field = {"namespace": resource.namespace} if resource.namespace else {}

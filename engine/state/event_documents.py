@@ -26,6 +26,7 @@ class EventContext(NamedTuple):
     actor: str
     find_job: Callable[[JobId], Job | None]
     ended: AttemptResult | None = None
+    find_run_job: Callable[[Execution], Job | None] = lambda _: None
 
     def with_actor(self, kind: str, text: str) -> Document:
         """Return an event document that names the user who caused the event."""
@@ -38,6 +39,7 @@ class EventContext(NamedTuple):
 
     def execution(self, execution: Execution, job: Job | None = None) -> Document:
         """Return the fields that identify a run and its job."""
+        job = job or self.find_run_job(execution)  # the run stays behind if its job is moved
         return (job_identity(job) if job else self.job(execution.job_id)) | {
             "execution_id": execution.id,
             "status": execution.status.value,

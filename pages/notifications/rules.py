@@ -73,7 +73,8 @@ def _rule_form(form: ResourceForm) -> None:
 
 def _summary(rule: types.Rule) -> str:
     jobs = ", ".join([*rule["jobs"], *rule["tags"]]) or "All jobs"
-    jobs += f" in {', '.join(rule['namespaces'])}" if rule["namespaces"] else ""
+    if covered := rule.get("covered_namespaces", rule["namespaces"]):
+        jobs += f" in {'all namespaces' if '*' in covered else ', '.join(covered)}"
     parts = (
         "" if rule["enabled"] else "Disabled",
         f"{jobs} → {', '.join(rule['channels']) or 'all channels'}",

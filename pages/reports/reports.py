@@ -211,6 +211,11 @@ def _scheduled_reports(console: Console) -> None:
         Column(
             "End of period", lambda row: when(row["until"], console.zone), order=itemgetter("until")
         ),
+        Column(
+            "Namespaces",
+            lambda row: ", ".join(row.get("covered_namespaces", ())).replace("*", "all"),
+            is_minor=True,
+        ),
         Column("Sent to", lambda row: row.get("sent_to"), is_minor=True),
         Column("Summary", itemgetter("summary"), style="prose", is_minor=True),
     ]

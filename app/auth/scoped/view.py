@@ -35,6 +35,7 @@ from engine.model.resource import (
     SEMAPHORE,
     Resource,
     key_of,
+    owning_namespace,
 )
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
@@ -82,6 +83,11 @@ class VisibleView(View):
     def _can_see_runs(self, job_id: JobId) -> bool:
         """Return whether the caller may see a job's runs."""
         job = self._unscoped.job(job_id)
+        return job is not None and job.namespace in self._visibility.runs
+
+    def _can_see_run(self, run: Execution) -> bool:
+        """Return whether the caller may see an open run, whose job may have moved since."""
+        job = self._unscoped.sent_by(run)
         return job is not None and job.namespace in self._visibility.runs
 
     def job(self, ref: str) -> Job | None:
@@ -210,19 +216,19 @@ class VisibleView(View):
 
     def execution(self, execution_id: ExecutionId) -> Execution | None:
         execution = self._unscoped.execution(execution_id)
-        return execution if execution is not None and self._can_see_runs(execution.job_id) else None
+        return execution if execution is not None and self._can_see_run(execution) else None
 
     def is_busy(self, job_id: JobId) -> bool:
         return self._can_see_runs(job_id) and self._unscoped.is_busy(job_id)
 
     def sent_by(self, execution: Execution) -> Job | None:
-        return self._unscoped.sent_by(execution) if self._can_see_runs(execution.job_id) else None
+        return self._unscoped.sent_by(execution) if self._can_see_run(execution) else None
 
     def job_of(self, execution: Execution) -> Job | None:
-        return self._unscoped.job_of(execution) if self._can_see_runs(execution.job_id) else None
+        return self._unscoped.job_of(execution) if self._can_see_run(execution) else None
 
     def obstacle(self, run: Execution, at: Instant) -> Obstacle | None:
-        return self._unscoped.obstacle(run, at) if self._can_see_runs(run.job_id) else None
+        return self._unscoped.obstacle(run, at) if self._can_see_run(run) else None
 
     def restrictions(self, runs: Iterable[Execution], at: Instant) -> dict[JobId, Obstacle]:
         """Return all restrictions, because one that the caller cannot see must still apply."""
@@ -236,7 +242,7 @@ class VisibleView(View):
         return [
             execution
             for execution in self._unscoped.open_executions(job_id)
-            if self._can_see_runs(execution.job_id)
+            if self._can_see_run(execution)
         ]
 
     def circuits(self) -> list[Circuit]:
@@ -295,7 +301,7 @@ class VisibleView(View):
         return [
             execution
             for execution in self._unscoped.next_in_line(most)
-            if self._can_see_runs(execution.job_id)
+            if self._can_see_run(execution)
         ]
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
@@ -322,8 +328,7 @@ class VisibleView(View):
         """
         use = self._unscoped.use_of(semaphore, most)
         holders, line = (
-            tuple(run for run in runs if self._can_see_runs(run.job_id))
-            for runs in (use.holders, use.line)
+            tuple(run for run in runs if self._can_see_run(run)) for runs in (use.holders, use.line)
         )
         return use._replace(holders=holders, line=line)
 
@@ -358,7 +363,8 @@ class VisibleView(View):
         if kind and kind.owner and resource.body.get(kind.owner) == self._access.person != "":
             return True
         namespaces = self._access.namespaces_with(kind.permission("read") if kind else "")
-        return resource.namespace in namespaces if resource.namespace else namespaces.is_everywhere
+        owner = owning_namespace(resource)
+        return owner in namespaces if owner else namespaces.is_everywhere
 
     def resources(self, kind: str = "") -> list[Resource]:
         return [

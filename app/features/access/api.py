@@ -10,7 +10,7 @@ from starlette.requests import Request
 from app.api.deps import actor_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched, invalid
-from app.api.routing import ApiRouter, needs
+from app.api.routing import ApiRouter, check, needs
 from app.features.access.schemas import CanI, Where, WhoAmI, WhoCan
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
@@ -42,6 +42,7 @@ async def whoami(request: Request) -> Reply[WhoAmI]:
         request,
         {
             "name": str(caller),
+            "home_namespace": access.only_namespace or "default",
             "permissions": {
                 permission: _scope_document(scope) for permission, scope in scopes.items() if scope
             },
@@ -64,6 +65,7 @@ async def who_can(
     request: Request, permission: Permission, namespace: Namespace = ""
 ) -> Reply[WhoCan]:
     """List the users and API keys that have a permission."""
+    check(request, "admin:users", namespace, everywhere=not namespace)
     directory, need = (
         services_of(request).callers.directory,
         _parse_permission(permission, namespace),

@@ -15,12 +15,14 @@ from app.api.problems import Reply, answer, invalid
 from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_response
 from app.api.routing import ApiRouter
-from app.auth.keys import HASHES, digest, is_past, new_key_secret, rotate_hashes
+from app.auth.keys import HASHES, digest, is_past, new_key_secret, personal_name, rotate_hashes
 from app.node.services import Services
+from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.guard.caller import access_of
+from engine.guard.namespace_set import namespace_set_of
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
@@ -56,13 +58,26 @@ async def create_key(request: Request, key: Key) -> Reply[KeySecret]:
     """Create an API key. Its `secret` is returned only once.
 
     Users without `admin:users` can only create keys for themselves, which never have more
-    permissions than they do.
+    permissions than they do. If another owner has the name, such a key is stored as `OWNER.NAME`.
     """
     services, actor = services_of(request), actor_of(request)
     document, access = await read_object(request), access_of(actor)
-    if not access.namespaces_with("admin:users"):
+    written, managed = KIND.read(document), access.namespaces_with("admin:users")
+    is_teams = (
+        written.body.get("roles")
+        and namespace_set_of(written.body.get("namespaces", ())).only in managed
+    )
+    if not (managed.is_everywhere or is_teams):
         document = {"owner": access.person} | document
-    if is_past(KIND.read(document).body.get("expires_at", ""), services.clock.now_us()):
+    taken = services.context.view.resource(KIND.key(written.name))
+    if taken and not services.view.resource(taken.key):
+        message = f"the name {taken.name} is taken by another owner's key"
+        if document.get("owner") == access.person != "":
+            document["name"] = name = personal_name(access.person, taken.name)
+            add_warning("key", ("", name), "name", f"{message}, so yours is stored as {name}")
+        elif is_teams:
+            raise Refused("CONFLICT", f"{message}; choose another name")
+    if is_past(written.body.get("expires_at", ""), services.clock.now_us()):
         raise invalid("expires_at", "is in the past", "use a time in the future, or omit it")
     text = new_key_secret()
     saved = await services.gate.resources.save(

@@ -22,6 +22,8 @@ class WhoAmI(ResponseModel):
     """The authenticated caller and their permissions."""
 
     name: str
+    home_namespace: NotRequired[str]
+    """The namespace that clients use if none is given: the caller's only one, or `default`."""
     permissions: dict[str, Where]
 
 

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
+from app.cli.home import home_namespace
 from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
@@ -64,7 +65,7 @@ def add(
         namespace, _, name = name.rpartition("/")
     fields: dict[str, Any] = {
         "name": name,
-        "namespace": namespace,
+        "namespace": namespace or home_namespace(),
         "url": url,
         "host": host,
         "timeout": timeout,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from app.cli.documents import job_ref
+from app.cli.home import home_namespace
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
@@ -66,7 +67,11 @@ def ask(
     with connected(context) as client:
         parsed = _parse_sentence(
             client,
-            {"input": text, "timezone": timezone or "UTC", "namespace": namespace or "default"},
+            {
+                "input": text,
+                "timezone": timezone or "UTC",
+                "namespace": namespace or home_namespace() or "default",
+            },
         )
         if parsed["about"] == "past":
             if namespace:

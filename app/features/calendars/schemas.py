@@ -14,6 +14,8 @@ class CalendarRequest(ResponseModel):
     """The user-editable fields of a business calendar."""
 
     name: str
+    namespace: NotRequired[str]
+    """The namespace that manages and uses the calendar, or "" for all. If omitted, it is kept."""
     description: NotRequired[Annotated[str, Field(default="")]]
     weekend: NotRequired[Annotated[list[str], Field(default=[])]]
     """Days of the week that are always closed, such as SAT."""

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from msgspec import UNSET
+
 from app.writes.gate import Gate
 from app.writes.references import is_visible
+from engine.guard.caller import access_of
 from engine.model.calendar import Calendar
 from engine.state.messages.calendars import DeleteCalendar, SaveCalendar
 
@@ -27,8 +32,21 @@ class CalendarWrites:
             Refused: the stored version is not the expected one, or there are too many calendars.
         """
         await self._proposer.decide(
-            lambda: self.plan(calendar, actor, if_version), actor, request_id
+            lambda: self.plan(self.with_namespace(calendar, actor), actor, if_version),
+            actor,
+            request_id,
         )
+
+    def with_namespace(self, calendar: Calendar, actor: str) -> Calendar:
+        """Fill in an omitted namespace: the stored one, or the only one that the caller manages."""
+        namespace, stored = calendar.namespace, self._view.calendar(calendar.name)
+        if namespace is UNSET:
+            namespace = (
+                stored.namespace
+                if stored
+                else access_of(actor).namespaces_with("calendar:update").only
+            )
+        return replace(calendar, namespace=namespace or UNSET)
 
     def plan(self, calendar: Calendar, actor: str, if_version: int | None = None) -> SaveCalendar:
         """Return the command that saves a calendar, and warn about the jobs that it affects."""

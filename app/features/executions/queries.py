@@ -111,7 +111,7 @@ async def page_of_runs(
     if until_us is not None:
         runs = [run for run in runs if run.requested_us < until_us]
     if namespace is not None or words:
-        runs = [run for run in runs if _matches(run, view.job(run.job_id), namespace, words)]
+        runs = [run for run in runs if _matches(run, view.sent_by(run), namespace, words)]
     for tag in tags:
         runs = [run for run in runs if (job := view.sent_by(run)) and has_tag(job.spec.tags, tag)]
     total_open = len(runs)

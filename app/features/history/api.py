@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from typing import Annotated
+
+from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import Key, actor_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, not_found
-from app.api.routing import ApiRouter
+from app.api.routing import ApiRouter, needs
 from app.features.history.schemas import HistoryPruned, ImportDeleted
 from app.features.history.writes import WAIT_S, carry_out
+from app.writes.policies import add_warning
 from engine.history.readable import fetch_all
 from engine.history.storage.run_rows import imported_by
 from engine.history.store import History
@@ -37,40 +42,61 @@ async def prune_history(request: Request, key: Key) -> Reply[HistoryPruned]:
 
 
 @router.delete("/imports/{label}", responses=errors(404, 409, 503))
-async def delete_import(request: Request, label: str, key: Key) -> Reply[ImportDeleted]:
+@needs("")
+async def delete_import(
+    request: Request,
+    label: str,
+    key: Key,
+    namespace: Annotated[str | None, Query(min_length=1)] = None,
+) -> Reply[ImportDeleted]:
     """Delete the runs that were imported under a label, on all nodes and in cold storage.
 
-    Runs on legal hold are deleted when their hold is.
+    With `namespace`, this needs `execution:create` there. The default is your only namespace, or
+    else all, which needs `admin:cluster`. Runs on legal hold are deleted when their hold is.
     """
-    services = services_of(request)
+    services, actor = services_of(request), actor_of(request)
+    command = DeleteHistory(labels=(label,), namespace=namespace or services.access.only_namespace)
+    services.gate.proposer.check(command, actor)
     history = services.context.history
     await services.gate.proposer.barrier()
     await run_in_threadpool(history.wait_for, services.view.last_import(label), WAIT_S)
-    labels = await run_in_threadpool(_labels, history)
+    labels = await run_in_threadpool(_labels, history, label, command.namespace)
     if label not in labels:
         raise not_found("import", label, "one of " + (", ".join(labels[:50]) or "none"))
-    before = await run_in_threadpool(_count_runs, history, label)
-    finished = await carry_out(services, DeleteHistory(labels=(label,)), actor_of(request), key)
-    remaining = await run_in_threadpool(_count_runs, history, label)
+    before = await run_in_threadpool(_count_runs, history, label, command.namespace)
+    if len(before) > 1:
+        message = (
+            f"{label} had runs in {', '.join(before)}; name a namespace to delete only its runs"
+        )
+        add_warning("import", ("", label), "namespace", message)
+    finished = await carry_out(services, command, actor, key)
+    remaining = await run_in_threadpool(_count_runs, history, label, command.namespace)
     return answer(
         {
             "label": label,
             "finished": finished,
-            "deleted": before - remaining,
-            "remaining": remaining,
+            "deleted": before.total() - remaining.total(),
+            "remaining": remaining.total(),
         }
     )
 
 
-def _labels(history: History) -> list[str]:
+def _labels(history: History, label: str, namespace: str) -> list[str]:
+    """Return a namespace's labels, and `label` if it was used: its runs may be in cold storage."""
     query = """
         SELECT target FROM audit
         WHERE action = 'import_executions' AND outcome = 'accepted' AND target <> ''
-        UNION SELECT node_id[8:] FROM executions WHERE starts_with(node_id, 'import:') ORDER BY 1
+            AND ($1 = '' OR target = $2)
+        UNION SELECT node_id[8:] FROM executions
+        WHERE starts_with(node_id, 'import:') AND $1 IN ('', namespace) ORDER BY 1
     """
-    return [label for (label,) in fetch_all(history, query)]
+    return [label for (label,) in fetch_all(history, query, [namespace, label])]
 
 
-def _count_runs(history: History, label: str) -> int:
-    query = "SELECT count(*) FROM executions WHERE node_id = ?"
-    return int(fetch_all(history, query, [imported_by(label)])[0][0])
+def _count_runs(history: History, label: str, namespace: str) -> Counter[str]:
+    """Count the runs of an import by namespace."""
+    query = """
+        SELECT namespace, count(*) FROM executions WHERE node_id = ? AND ? IN ('', namespace)
+        GROUP BY 1 ORDER BY 1
+    """
+    return Counter(dict(fetch_all(history, query, [imported_by(label), namespace])))

@@ -6,6 +6,7 @@ from typing import Annotated, Final
 
 import typer
 
+from app.cli.options import RunsInNamespace
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import connected
 from engine.core.english import counted
@@ -28,11 +29,12 @@ def prune(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 def delete_import(
     context: typer.Context,
     label: Annotated[str, typer.Argument(help="The label under which the runs were imported.")],
+    namespace: RunsInNamespace = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Delete the runs that were imported under a label. This cannot be undone."""
     with connected(context) as client:
-        data = client.retention.delete_import(label)
+        data = client.retention.delete_import(label, namespace=namespace)
     line = f"{counted(data['deleted'], 'run')} deleted"
     if data["remaining"]:
         line += f"; {data['remaining']:,} stay until their legal hold is deleted"

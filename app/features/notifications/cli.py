@@ -27,7 +27,7 @@ channels = commands_of(
 rules = commands_of(
     "rule",
     "rules",
-    ("on", "jobs", "tags", "channels", "enabled", "namespaces"),
+    ("on", "jobs", "tags", "channels", "enabled", "namespaces", "covered_namespaces"),
     "Manage alert rules, which decide who is notified of what.",
 )
 rotas = commands_of(

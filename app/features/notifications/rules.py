@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import NamedTuple
 
+from app.writes.selectors import keeps_earlier_scope, recipients_of
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.containment import contained
 from engine.core.ids import Instant
@@ -13,7 +13,6 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import DEFAULT_RULE, RuleSpec, channel_keys, minute_of
-from engine.model.resource import FROM_0_1_2, Resource
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
@@ -111,8 +110,8 @@ def rules_of(view: View) -> list[Rule]:
             continue
         with contained("alert rule", rule.key):
             spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
-            recipients = tuple(_recipients(view, spec, rule.namespace))
-            reports_all = _keeps_earlier_scope(view, rule)
+            recipients = tuple(recipients_of(view, spec, rule.namespace))
+            reports_all = keeps_earlier_scope(view, rule)
             written.append(
                 Rule(rule.key, rule.namespace, spec, (), is_demo, recipients, reports_all)
             )
@@ -124,25 +123,6 @@ def rules_of(view: View) -> list[Rule]:
     return [
         rule._replace(overrides=specific) if rule.key == DEFAULT_RULE else rule for rule in enabled
     ]
-
-
-def _keeps_earlier_scope(view: View, rule: Resource) -> bool:
-    """Return whether an alert rule is from 0.1.2 or earlier, and may still read all namespaces.
-
-    A rule is suspended if its owner may not read them, but that check needs an owner.
-    """
-    if FROM_0_1_2 not in rule.own:
-        return False
-    ownership = view.ownerships().get(rule.key)
-    return ownership is None or bool(ownership.owner)
-
-
-def _recipients(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:
-    for key in channel_keys(spec.channels, namespace):
-        if (rota := view.resource(key)) and rota.kind == "rota":
-            yield from rota.refs
-        else:
-            yield key
 
 
 def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:

@@ -248,7 +248,7 @@ def _open_runs(
     """
     runs: list[tuple[Execution, Job]] = []
     for execution in services.view.open_executions() if window.since_us <= now else ():
-        job = services.view.job(execution.job_id)
+        job = services.view.sent_by(execution)
         if job is None or (statuses is not None and execution.status.value not in statuses):
             continue
         if _start_time(execution) < window.until_us and matches_window(window, job):

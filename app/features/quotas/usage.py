@@ -27,7 +27,7 @@ def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[NamespaceUse
     jobs = Counter(job.namespace for job in view.jobs())
     running, waiting = Counter[str](), Counter[str]()
     for execution in view.open_executions():
-        job = view.job(execution.job_id)
+        job = view.sent_by(execution)
         if job is not None and not execution.is_reported:
             running[job.namespace] += bool(execution.started_us)
             waiting[job.namespace] += bool(execution.waited and not execution.started_us)
@@ -76,7 +76,7 @@ def semaphores_in_use(view: View) -> list[SemaphoreUse]:
 
 
 def _run(view: View, execution: Execution) -> PlacedRun:
-    job = view.job(execution.job_id)
+    job = view.sent_by(execution)
     return {
         "execution_id": execution.id,
         "job": f"{job.namespace}/{job.name}" if job else "",

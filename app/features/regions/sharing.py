@@ -186,7 +186,7 @@ def without_internal_fields(body: Document | None) -> Document | None:
 
 def calendar_in(body: Document) -> Calendar:
     """Parse a calendar that another region sent."""
-    return msgspec.convert(body, Calendar)
+    return msgspec.convert({"namespace": ""} | body, Calendar)
 
 
 def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:

@@ -212,6 +212,7 @@ def _report_summary(services: Services, report: WrittenReport) -> Document:
         "kind": record.kind if record else "",
         "title": record.title if record else "",
         "summary": summary_for(services, record) if record else "",
+        "covered_namespaces": [record.scope or record.asked.namespace or "*"] if record else [],
         "sent_to": record.sent_to if record else "",
         "since": rfc3339(record.asked.since_us) if record else None,
         "until": rfc3339(record.asked.until_us) if record else None,

@@ -226,7 +226,7 @@ def _in_namespace(plural: str, ref: str, namespace: str | None) -> str:
         return f"{namespace}/{ref}"
     if namespace and is_global(plural):
         raise typer.BadParameter(f"{plural} belong to the whole cluster", param_hint="-n")
-    return qualified(ref, namespace)
+    return qualified(ref, namespace, plural)
 
 
 def delete(

@@ -68,7 +68,8 @@ def export(
     notes, failures = [], []
     with connected(context) as client:
         for kind, plural in PLURALS.items():
-            if kind == "workflow" or (namespace and is_global(plural)):
+            is_shared = namespace and is_global(plural)
+            if kind == "workflow" or (is_shared and kind not in ("calendar", "schema")):
                 continue  # workflows are listed with the jobs
             if (only_jobs or host) and kind != "job":
                 continue
@@ -80,8 +81,15 @@ def export(
             except ApiError as error:
                 if not error.is_forbidden:
                     raise
-                failures.append(f"not exported: {plural}, because {error.message}")
+                if not is_shared:
+                    failures.append(f"not exported: {plural}, because {error.message}")
                 continue
+            if is_shared:
+                found = [
+                    item
+                    for item in found
+                    if item.get("namespaces", [item.get("namespace")]) == [namespace]
+                ]
             if kind not in LEFT_OUT:
                 documents += [_as_written(kind, item) for item in found]
                 printed += [
@@ -96,7 +104,7 @@ def export(
                 notes.append(f"not exported: {LEFT_OUT[kind]} ({len(found)})")
         failures += _unknown_kinds(client)
     if namespace:
-        notes.append("not exported: what belongs to the whole cluster, such as calendars")
+        notes.append("not exported: what belongs to the whole cluster, such as shared calendars")
     notes += [*failures, *_notes(documents)]
     if output is Output.YAML:
         write = write_compact_yaml if compact else write_yaml

@@ -49,15 +49,20 @@ async def plan_calendar(services: Services, fields: Document, actor: str) -> Cha
     """Validate a calendar. It also changes if its closures now reach into another year."""
     from app.features.calendars.closures import resolve  # imports the holidays package
 
-    parsed = parse_calendar(fields)
-    services.gate.proposer.check(SaveCalendar(calendar=parsed), actor)
+    writes, parsed = services.gate.writer(CalendarWrites), parse_calendar(fields)
+    command = SaveCalendar(calendar=writes.with_namespace(parsed, actor))
+    if not (services.view.calendar(parsed.name) and services.access.namespaces_with(command.NEEDS)):
+        services.gate.proposer.check(command, actor)
     year = to_datetime(services.clock.now_us()).year
     calendar = await run_in_threadpool(resolve, parsed, year - YEARS_BEHIND, year + YEARS_AHEAD)
     stored = services.view.calendar(calendar.name)
-    writes = services.gate.writer(CalendarWrites)
     await run_in_threadpool(writes.plan, calendar, actor)  # warns about the affected jobs
     write = partial(writes.save, calendar, if_version=None, actor=actor)
-    return Change(_content(stored) if stored else None, _content(calendar), write)
+    after = _content(writes.with_namespace(calendar, actor))
+    change = Change(_content(stored) if stored else None, after, write)
+    if change.result == "updated":  # a team's export may include an unchanged shared calendar
+        services.gate.proposer.check(command, actor)
+    return change
 
 
 def _content(calendar: Calendar) -> Document:

@@ -8,7 +8,7 @@ from pydantic import Field
 from starlette.requests import Request
 
 from app.api.body import read_model
-from app.api.deps import Key, actor_of, node_of
+from app.api.deps import Key, actor_of, node_of, services_of
 from app.api.envelope import ApiModel, ResponseModel, errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
@@ -39,6 +39,7 @@ class JoinToken(ResponseModel):
     name: str
     role: Role
     expires_at: str
+    created_by: NotRequired[str]
     token: NotRequired[str]
     """The argument of `chronos join`. It is returned only when the token is created."""
 
@@ -52,7 +53,8 @@ class JoinTokens(ResponseModel):
 @router.get("")
 async def list_join_tokens(request: Request) -> Reply[JoinTokens]:
     """List the join tokens that have not expired."""
-    keys = valid_tokens(node_of(request)).values()
+    view = services_of(request).view
+    keys = [key for key in valid_tokens(node_of(request)).values() if view.resource(key.key)]
     return fetched(request, {"tokens": [_document(key) for key in keys]})
 
 
@@ -87,4 +89,9 @@ async def revoke_join_token(request: Request, name: str, key: Key) -> Reply[Join
 
 
 def _document(key: Resource) -> JoinToken:
-    return {"name": key.name, "role": key.own["role"], "expires_at": key.body.get("expires_at", "")}
+    return {
+        "name": key.name,
+        "role": key.own["role"],
+        "expires_at": key.body.get("expires_at", ""),
+        "created_by": key.updated_by,
+    }

@@ -40,7 +40,7 @@ def create(
 def list_tokens(listing: Listing) -> None:
     """List the join tokens that have not expired."""
     page = listing.client.cluster.list_join_tokens()
-    listing.show(page, "tokens", ("name", "role", "expires_at"), as_object=True)
+    listing.show(page, "tokens", ("name", "role", "expires_at", "created_by"), as_object=True)
 
 
 @app.command()

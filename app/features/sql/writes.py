@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from app.features.sql.saved_queries import KIND, Query, as_resource
 from app.writes.gate import Gate
+from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
@@ -40,6 +41,11 @@ class SavedQueryWrites:
         if old and is_moved:
             draft = Draft(kind=KIND, namespace=old.namespace, name=old.name, body=old.body)
             self._gate.resources.check_unused(old, ApplyResources(save=(draft,)), actor)
+            message = (
+                f"the query {old.namespace}/{old.name} was moved to {document['namespace']} "
+                "and replaced"
+            )
+            add_warning(KIND, (old.namespace, old.name), "namespace", message)
         if old and (query := self._in_earlier_format(old, document)):
             command = SaveQuery(query=query, if_version=if_version)
             await self._gate.proposer.propose(command, actor, request_id)

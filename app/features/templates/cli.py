@@ -11,6 +11,7 @@ import typer
 
 from app.cli.documents import reference
 from app.cli.files import read_objects, read_text
+from app.cli.home import home_namespace
 from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun, JobArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
@@ -254,7 +255,9 @@ def publish(
 ) -> None:
     """Publish a custom template, or a new version of one, in a namespace."""
     with connected(context) as client:
-        data = publish_yaml(client, read_text(file), namespace, dry_run=dry_run)
+        data = publish_yaml(
+            client, read_text(file), namespace or home_namespace() or None, dry_run=dry_run
+        )
     done = "would be published" if dry_run else "published"
     write(f"{data['category']}/{data['name']} {data['version']} {done} in {data['namespace']}")
 
@@ -271,7 +274,9 @@ def withdraw(
     """Withdraw a custom template. Jobs created from it are not affected."""
     with connected(context) as client:
         data = client.templates.withdraw(
-            *split_ref(template), namespace=namespace or "default", version=version
+            *split_ref(template),
+            namespace=namespace or home_namespace() or "default",
+            version=version,
         )
     write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")
 
@@ -311,6 +316,6 @@ def _request(
     return {
         "values": values,
         "name": name or "",
-        "namespace": namespace or "",
+        "namespace": namespace or home_namespace(),
         "version": version or "",
     }

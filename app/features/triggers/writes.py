@@ -294,7 +294,7 @@ class EventWrites:
                         intake = intakes[listener.name] = self._intake(listener, now)
                     refusal = self._view.suspension(
                         listener.resource.key
-                    ) or self.schemas.validation_error(event)
+                    ) or self.schemas.validation_error(event, listener.resource.namespace)
                     with Work(listener.resource.namespace):
                         outcome = refusal or _match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event

@@ -97,7 +97,7 @@ def _worker_document(
 
 
 def _run_document(view: View, execution: Execution) -> WorkerRun:
-    job = view.job(execution.job_id)
+    job = view.sent_by(execution)
     return {
         "execution_id": execution.id,
         "job_id": execution.job_id,

@@ -60,7 +60,8 @@ from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import Problem
-from engine.core.ids import requested_execution_id
+from engine.core.ids import qualified_ref, requested_execution_id
+from engine.guard.need import job_of_run
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
 from engine.model.runs.trace_context import TRACEPARENT
@@ -242,7 +243,9 @@ async def list_workflow_runs(
 @needs("execution:read")
 async def read_workflow_run(request: Request, ref: str, run: str) -> Reply[WorkflowRun]:
     """Show a workflow run and the state of each of its steps."""
-    return fetched(request, await _run_document(services_of(request), _find(request, ref), run))
+    return fetched(
+        request, await _run_document(services_of(request), _find(request, ref, run), run)
+    )
 
 
 @router.post(
@@ -256,7 +259,7 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
     If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have ended.
     Cancelling the run a second time also stops the cleanup steps.
     """
-    services, job = services_of(request), _find(request, ref)
+    services, job = services_of(request), _find(request, ref, run)
     await _find_run(services, job, run)
     await services.gate.executions.cancel(run, actor=actor_of(request), request_id=key)
     await wait_for_stop(services, run)
@@ -389,7 +392,7 @@ async def mark_step_done(
     output = "" if body.output is None else value_output(body.output)
     if output == TOO_LARGE:
         raise invalid("output", "is too large", "store the data elsewhere and give its location")
-    output = marked_output(services_of(request).view, _find(request, ref), node, output)
+    output = marked_output(services_of(request).view, _find(request, ref, run), node, output)
     mark = StepMark(note=body.note, output=output)
     return await _mark_step(request, ref, run, node, key, mark, force=body.force)
 
@@ -415,7 +418,7 @@ async def skip_step(
 async def _mark_step(
     request: Request, ref: str, run: str, node: str, key: str, mark: StepMark, *, force: bool
 ) -> Reply[WorkflowRun]:
-    services, job = services_of(request), _find(request, ref)
+    services, job = services_of(request), _find(request, ref, run)
     state = (await _run_document(services, job, run))["node_states"].get(node)
     if progress := services.view.flow(run):
         await services.gate.executions.mark_step(
@@ -460,7 +463,7 @@ async def reject_step(
 async def _decide_step(
     request: Request, ref: str, run: str, node: str, key: str, *, is_approved: bool
 ) -> Reply[WorkflowRun]:
-    services, job = services_of(request), _find(request, ref)
+    services, job = services_of(request), _find(request, ref, run)
     note = (await read_model(request, StepAnswer)).note
     await _find_run(services, job, run)
     await services.gate.executions.answer_step(
@@ -487,8 +490,14 @@ async def delete_workflow(request: Request, ref: str, key: Key) -> Reply[Workflo
 # ---- shared helpers -----------------------------------------------------------------------------
 
 
-def _find(request: Request, ref: str) -> Job:
-    job = find_job(services_of(request), ref)
+def _find(request: Request, ref: str, run: str = "") -> Job:
+    """Return a workflow. If it has moved, its open `run` is still found under the former name."""
+    services = services_of(request)
+    own = job_of_run(services.view, run)
+    if own and (ref == own.id or qualified_ref(ref, None) == f"{own.namespace}/{own.name}"):
+        job = own
+    else:
+        job = find_job(services, ref)
     if not job.spec.is_workflow:
         raise not_found("workflow", ref, "use a workflow listed by GET /api/v1/workflows")
     return job

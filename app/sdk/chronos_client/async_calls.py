@@ -2593,7 +2593,8 @@ class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Ke
         """Create an API key. Its `secret` is returned only once.
 
         Users without `admin:users` can only create keys for themselves, which never have more
-        permissions than they do.
+        permissions than they do. If another owner has the name, such a key is stored as
+        `OWNER.NAME`.
         """
         result: types.KeySecret = await self._asks(
             "POST", "/api/v1/keys", {"comment": comment}, document=document, key=idempotency_key
@@ -3279,14 +3280,19 @@ class AsyncRetention(AsyncAsking):
         return result
 
     async def delete_import(
-        self, label: str, *, idempotency_key: str | None = None
+        self, label: str, *, namespace: str | None = None, idempotency_key: str | None = None
     ) -> types.ImportDeleted:
         """Delete the runs that were imported under a label, on all nodes and in cold storage.
 
-        Runs on legal hold are deleted when their hold is.
+        With `namespace`, this needs `execution:create` there. The default is your only namespace,
+        or else all, which needs `admin:cluster`. Runs on legal hold are deleted when their hold
+        is.
         """
         result: types.ImportDeleted = await self._asks(
-            "DELETE", f"/api/v1/retention/imports/{label}", key=idempotency_key
+            "DELETE",
+            f"/api/v1/retention/imports/{label}",
+            {"namespace": namespace},
+            key=idempotency_key,
         )
         return result
 

@@ -1167,6 +1167,8 @@ class BusinessCalendar(TypedDict):
     """A business calendar, with its closures for a year and the jobs that use it."""
 
     name: str
+    namespace: NotRequired[str]
+    """The namespace that manages and uses the calendar, or "" for all. If omitted, it is kept."""
     description: NotRequired[str]
     weekend: NotRequired[list[str]]
     """Days of the week that are always closed, such as SAT."""
@@ -1232,6 +1234,8 @@ class CalendarRequest(TypedDict):
     """The user-editable fields of a business calendar."""
 
     name: str
+    namespace: NotRequired[str]
+    """The namespace that manages and uses the calendar, or "" for all. If omitted, it is kept."""
     description: NotRequired[str]
     weekend: NotRequired[list[str]]
     """Days of the week that are always closed, such as SAT."""
@@ -1253,6 +1257,7 @@ class CalendarRequestPatch(TypedDict):
     """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
+    namespace: NotRequired[str | None]
     description: NotRequired[str | None]
     weekend: NotRequired[list[str] | None]
     country: NotRequired[str | None]
@@ -5048,6 +5053,7 @@ class JoinToken(TypedDict):
     name: str
     role: Literal["node", "worker"]
     expires_at: str
+    created_by: NotRequired[str]
     token: NotRequired[str]
     """The argument of `chronos join`. It is returned only when the token is created."""
 
@@ -9018,6 +9024,8 @@ class Rule(TypedDict):
     """Give each job its own incident, even if others have its cause."""
     enabled: NotRequired[bool]
     """Whether the alert rule is applied."""
+    covered_namespaces: NotRequired[list[str]]
+    """The namespaces whose jobs the rule reports, or * for all."""
 
 
 class RuleAdvice(TypedDict):
@@ -9497,6 +9505,8 @@ class Schema(TypedDict):
     """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
     """A free-text description."""
+    namespaces: NotRequired[list[str]]
+    """Only the triggers of these namespaces reject events. If empty, all do."""
 
 
 class SchemaRequest(TypedDict):
@@ -9509,6 +9519,8 @@ class SchemaRequest(TypedDict):
     """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
     """A free-text description."""
+    namespaces: NotRequired[list[str]]
+    """Only the triggers of these namespaces reject events. If empty, all do."""
 
 
 class SchemaRequestPatch(TypedDict):
@@ -9518,6 +9530,7 @@ class SchemaRequestPatch(TypedDict):
     event_types: NotRequired[list[str] | None]
     definition: NotRequired[dict[str, Any] | None]
     description: NotRequired[str | None]
+    namespaces: NotRequired[list[str] | None]
 
 
 class SearchFilter(TypedDict):
@@ -11619,6 +11632,8 @@ class WhoAmI(TypedDict):
     """The authenticated caller and their permissions."""
 
     name: str
+    home_namespace: NotRequired[str]
+    """The namespace that clients use if none is given: the caller's only one, or `default`."""
     permissions: dict[str, Where]
 
 

@@ -234,13 +234,17 @@ class Queries:
             raise NotReady("this node's run history has not caught up yet; retry after a moment")
         watermark = self._history.watermark
         with self._history.cursor() as db:
-            deleted = [d.log_index for d in read_deletions(db) if label in d.labels]
+            deleted = {d.namespace: d.log_index for d in read_deletions(db) if label in d.labels}
             rows = db.execute(
-                "SELECT id, epoch_us(completed_at) FROM executions "
+                "SELECT id, epoch_us(completed_at), namespace, raft_index FROM executions "
                 "WHERE node_id = ? AND id IN (SELECT unnest(?)) AND raft_index > ?",
-                [imported_by(label), list(ids), max(deleted, default=0)],
+                [imported_by(label), list(ids), deleted.get("", 0)],
             ).fetchall()
-        return watermark, dict(rows)
+        return watermark, {
+            run: ended_us
+            for run, ended_us, namespace, index in rows
+            if index > deleted.get(namespace, 0)
+        }
 
     def attempts(self, execution_id: ExecutionId) -> list[Document]:
         """Return the finished attempts of a run in order, with steps. The run may be unfinished."""

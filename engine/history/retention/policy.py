@@ -254,10 +254,11 @@ def expiry_conditions(
         values |= {
             f"jobs{number}": deletion.jobs,
             f"nodes{number}": [*map(imported_by, deletion.labels)],
+            f"only{number}": deletion.namespace,
         }
-        is_earlier = f"raft_index < {int(deletion.log_index)}"
+        is_covered = f"raft_index < {int(deletion.log_index)} AND $only{number} IN ('', namespace)"
         of_jobs.append(f"list_contains($jobs{number}::VARCHAR[], {OWNER_ID})")
-        of_imports.append(f"({is_earlier} AND list_contains($nodes{number}::VARCHAR[], node_id))")
+        of_imports.append(f"({is_covered} AND list_contains($nodes{number}::VARCHAR[], node_id))")
     is_exported, of_deleted_job = f"raft_index <= {int(upto)}", " OR ".join(of_jobs)
     conditions = expired_rows(f"{is_exported} AND ({of_runs} OR {of_deleted_job})", held.condition)
     if retention.incident_days is not None:

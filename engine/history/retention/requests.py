@@ -12,14 +12,15 @@ _DELETIONS: Final = """
 WITH deletions AS (
     SELECT raft_index AS idx, recorded_at AS until,
         (detail -> '$.value.labels')::VARCHAR[] AS labels,
-        (detail -> '$.value.jobs')::VARCHAR[] AS jobs
+        (detail -> '$.value.jobs')::VARCHAR[] AS jobs,
+        coalesce(detail ->> '$.value.namespace', '') AS only_in
     FROM audit WHERE action = 'delete_history' AND outcome = 'accepted' AND labels IS NOT NULL
 )
 SELECT idx, labels, jobs, epoch_us(coalesce(least(
     (SELECT min(recorded_at) FROM audit
         WHERE action = 'import_executions' AND list_contains(labels, target)),
     (SELECT min(recorded_at) FROM job_versions WHERE list_contains(jobs, job_id))
-), make_timestamp(0))), epoch_us(until)
+), make_timestamp(0))), epoch_us(until), only_in
 FROM deletions ORDER BY idx
 """
 _LATEST: Final = """
@@ -50,6 +51,8 @@ class Deletion(NamedTuple):
     jobs: list[str]
     since_us: Instant
     until_us: Instant
+    namespace: str = ""
+    """The namespace of the labels, or "" for all."""
 
 
 def read_deletions(db: duckdb.DuckDBPyConnection) -> tuple[Deletion, ...]:

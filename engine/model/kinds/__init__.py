@@ -32,7 +32,7 @@ READ_ONLY: Final = (
     "set_by",
     "used_by",
     *("last_used_at", "has_password", "sso_binding", "unwatched", "capture_path"),
-    *("suspended_reason", "protection"),
+    *("suspended_reason", "protection", "covered_namespaces"),
 )
 """Fields that the server adds to responses. Clients may send them back, and they are ignored."""
 

@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 from engine.core import limits
 from engine.model.events.event_schema import validator_of
 from engine.model.kinds import Spec, kind
-from engine.model.validation.checked import Description
+from engine.model.validation.checked import Description, Names
 
 
 @kind("schema", plural="schemas", is_global=True)
@@ -36,6 +36,10 @@ class SchemaSpec(Spec):
         ),
     ]
     description: Description = ""
+    namespaces: Annotated[
+        Names,
+        Field(description="Only the triggers of these namespaces reject events. If empty, all do."),
+    ] = ()
 
     @field_validator("definition")
     @classmethod

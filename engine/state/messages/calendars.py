@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from engine.core.ids import Instant, JobId
+from engine.guard.need import Need, StateLookup
 from engine.model.calendar import Calendar
 from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import Document, Job
@@ -34,7 +37,18 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the command's fields need."""
+        if self.calendar.namespace:
+            return 6, "a calendar that belongs to a namespace"
         return (6, "handovers to a calendar") if self.handovers else super().required_level()
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        """Require the permission in the calendar's old and new namespace, and in its jobs'."""
+        jobs = (known.job(job_id) for job_id, _, _ in self.moved)
+        affected = (self.calendar, known.calendar(self.calendar.name), *jobs)
+        return [
+            Need(self.NEEDS, name)
+            for name in sorted({item.namespace or "" for item in affected if item})
+        ]
 
 
 class DeleteCalendar(Command, frozen=True, kw_only=True):
@@ -46,6 +60,10 @@ class DeleteCalendar(Command, frozen=True, kw_only=True):
     NEEDS = "calendar:delete"
 
     name: str
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        stored = known.calendar(self.name)
+        return [Need(self.NEEDS, (stored.namespace or "") if stored else "")]
 
 
 class CalendarSaved(Event, frozen=True, kw_only=True):

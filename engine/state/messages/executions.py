@@ -10,7 +10,7 @@ from msgspec import field, structs
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
 from engine.guard.delegation import input_needs
-from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
+from engine.guard.need import Need, StateLookup, job_of_run, needs_on_job, target_needs
 from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import AfterLastRun, Document, Job
 from engine.model.runs.cause import Cause, cause_of
@@ -134,11 +134,8 @@ class CancelExecution(Command, frozen=True, kw_only=True):
     reason_code: Reason = Reason.CANCELLED
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `execution:cancel` in the namespace of the run's job."""
-        execution = known.execution(self.id)
-        yield from needs_on_job(
-            "execution:cancel", known.job(execution.job_id) if execution else None
-        )
+        """Require `execution:cancel` in the run's namespace."""
+        return needs_on_job("execution:cancel", job_of_run(known, self.id))
 
 
 class Skip(NamedTuple):

@@ -86,7 +86,8 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
 class DeleteHistory(Command, frozen=True, kw_only=True):
     """Delete the runs that were imported under `labels` so far, and all runs of deleted `jobs`.
 
-    Each node reads the request from its audit log, and spares what is on legal hold.
+    Each node reads the request from its audit log, and spares what is on legal hold. `namespace`
+    limits the labels to that namespace.
     """
 
     LEVEL = 5
@@ -95,6 +96,17 @@ class DeleteHistory(Command, frozen=True, kw_only=True):
 
     labels: tuple[str, ...] = ()
     jobs: tuple[JobId, ...] = ()
+    namespace: str = ""
+
+    def required_level(self) -> tuple[int, str]:
+        return (
+            (6, "deleting one namespace's import") if self.namespace else super().required_level()
+        )
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        """Let a caller who may import runs into a namespace undo that."""
+        is_undo = self.namespace and not self.jobs
+        return [Need("execution:create", self.namespace) if is_undo else Need(self.NEEDS)]
 
     @property
     def audit_subject(self) -> str:

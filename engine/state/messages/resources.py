@@ -16,13 +16,13 @@ from engine.guard.delegation import (
     read_need,
     resource_delegations,
 )
-from engine.guard.escalation import GrantedAccess, access_granted_by
+from engine.guard.escalation import GrantedAccess, access_granted_by, reaches_beyond_namespace
 from engine.guard.need import Need, StateLookup
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.query import is_level_6_chart
-from engine.model.resource import Resource, key_of
+from engine.model.resource import Resource, key_of, owning_namespace
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 
@@ -38,6 +38,7 @@ LEVEL_4_FIELDS: Final = {
 LEVEL_6_FIELDS: Final = {
     "channel": ("subject", "reports_only"),
     "rule": ("runbook", "incident_per_job"),
+    "schema": ("namespaces",),
 }
 
 
@@ -142,8 +143,12 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             author = stored.updated_by if stored else ""
             verb = "update" if stored else "create"
             owner = _owner(kind, draft, stored)
-            yield Need(kind.permission(verb), draft.namespace, author=author, owner=owner)
             resource = draft.as_resource()
+            namespace = owning_namespace(resource)
+            is_moved = stored and owning_namespace(stored) != namespace
+            if namespace and (is_moved or reaches_beyond_namespace(known, resource, stored)):
+                namespace = ""
+            yield Need(kind.permission(verb), namespace, author=author, owner=owner)
             if not only_disables(resource, stored):
                 yield from action_needs(kind, draft.namespace, draft.body)
             if is_resource_takeover(resource, stored):
@@ -157,7 +162,11 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             kind, stored = KINDS.get(name), known.resource(key)
             owner = str(stored.body.get(kind.owner, "")) if kind and stored else ""
             permission = kind.permission("delete") if kind else f"{name}:delete"
-            yield Need(permission, namespace, owner=owner)
+            yield Need(
+                permission,
+                owning_namespace(stored) if stored and name != "team" else namespace,
+                owner=owner,
+            )
 
     def granted_access(self, known: StateLookup) -> Iterable[GrantedAccess]:
         for draft in self.save:

@@ -10,7 +10,7 @@ from msgspec import UNSET, UnsetType
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
 from engine.guard.delegation import step_output_needs
-from engine.guard.need import Need, StateLookup, needs_on_job
+from engine.guard.need import Need, StateLookup, job_of_run, needs_on_job
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.execution import AttemptOutcome, Change, Execution, Part
 from engine.model.runs.report import AttemptReport
@@ -92,9 +92,8 @@ class AnswerStep(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `workflow:approve` in the workflow's namespace."""
-        run = known.execution(self.run)
-        yield from needs_on_job("workflow:approve", known.job(run.job_id) if run else None)
+        """Require `workflow:approve` in the run's namespace."""
+        yield from needs_on_job("workflow:approve", job_of_run(known, self.run))
 
 
 class MarkStep(Command, frozen=True, kw_only=True):
@@ -111,7 +110,7 @@ class MarkStep(Command, frozen=True, kw_only=True):
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require the permissions to resume and cancel runs, and to supply an output."""
-        job = known.job(self.job_id)
+        job = job_of_run(known, self.run) or known.job(self.job_id)
         yield from needs_on_job("execution:replay", job)
         yield from needs_on_job("execution:cancel", job)
         if self.mark.output and job is not None:

@@ -75,6 +75,7 @@ def delete_history(state: State, command: DeleteHistory, context: Context) -> De
         yield ImportDeleted(label=label, index=context.index)
     return Accepted(
         value={"index": context.index, "labels": [*command.labels], "jobs": [*command.jobs]}
+        | ({"namespace": command.namespace} if command.namespace else {})
     )
 
 

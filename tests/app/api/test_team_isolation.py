@@ -116,7 +116,9 @@ async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams,
         assert covered == "ab"
         assert "covers all namespaces" in warning
     assert await save("explicit", tags=["team:data"], namespaces=["b"]) == ("b", "")
-    assert await save("named", jobs=["a/backup"]) == ("a", "")
+    covered, warning = await save("named", jobs=["a/backup"])
+    assert covered == "a"
+    assert "covers a, b" in warning
     assert await save("teams", by="b", jobs=["backup"]) == ("b", "")
     for name, by, fields in (
         ("teams", "bea", {"jobs": ["backup"]}),  # keeps its stored scope
@@ -144,7 +146,7 @@ async def test_a_rule_of_0_1_2_keeps_paging_for_all_teams_if_it_has_an_owner(tea
     assert (await teams.call("b", "rules/b/all", rule | {"after": 2}, "PUT")).status_code == 403
     edited = await teams.call("root", "rules/b/all", rule | {"after": 2}, "PUT")
     assert edited.is_success
-    assert "X-Chronos-Warnings" not in edited.headers
+    assert "covers all namespaces" in edited.headers["X-Chronos-Warnings"]
     assert teams.covered("b/all") == "ab"
     state.ownerships["rule/b/all"] = Ownership(owner="")
     assert teams.covered("b/all") == "b"

@@ -143,14 +143,23 @@ const worker = navigator.serviceWorker?.register("phone/worker.js", { scope: "ph
 worker?.catch((error) => say(error.message));
 
 /** This device's channel. `isOn` is true while the browser still has its push subscription. */
-let here = { name: "", isKnown: false, isOn: false };
+let here = { name: "", namespace: "", isKnown: false, isOn: false };
+
+/** The user's home namespace, or another one if they may create channels only there. */
+async function namespaceForChannel() {
+  const { home_namespace: home = "default", permissions } = await call("GET", "auth/whoami");
+  const allowed = permissions["channel:create"]?.namespaces ?? [home];
+  return allowed.includes(home) ? home : allowed[0];
+}
 
 async function lookHere() {
   const name = localStorage.getItem("channel") ?? "";
-  const { channels } = await call("GET", "channels?namespace=default");
-  const isKnown = channels.some((one) => one.name === name);
+  const { channels } = await call("GET", "channels");
+  const stored = localStorage.getItem("namespace") ?? "default";
+  const isKnown = channels.some((one) => one.name === name && one.namespace === stored);
+  const namespace = isKnown ? stored : await namespaceForChannel();
   const subscription = await (await worker).pushManager.getSubscription();
-  here = { name, isKnown, isOn: isKnown && subscription !== null };
+  here = { name, namespace, isKnown, isOn: isKnown && subscription !== null };
 }
 
 async function showNotify() {
@@ -199,16 +208,17 @@ async function start(name) {
   const subscription = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey });
   const { endpoint, keys } = subscription.toJSON();
   const secrets = new URLSearchParams({ ...keys, key, from: `https://${location.host}` });
-  const channel = { name, address: `webpush+${endpoint}#${secrets}` };
+  const channel = { name, namespace: here.namespace, address: `webpush+${endpoint}#${secrets}` };
   const isOurs = here.isKnown && here.name === name;
-  await call(isOurs ? "PUT" : "POST", isOurs ? `channels/${name}` : "channels", channel);
+  await call(isOurs ? "PUT" : "POST", isOurs ? `channels/${here.namespace}/${name}` : "channels", channel);
   localStorage.setItem("channel", name);
-  await call("POST", `channels/${name}/-/test`);
+  localStorage.setItem("namespace", here.namespace);
+  await call("POST", `channels/${here.namespace}/${name}/-/test`);
   return "A first notification is on its way.";
 }
 
 async function stop() {
-  await call("DELETE", `channels/${here.name}`);
+  await call("DELETE", `channels/${here.namespace}/${here.name}`);
   await (await (await worker).pushManager.getSubscription())?.unsubscribe();
 }
 

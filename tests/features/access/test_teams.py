@@ -1,0 +1,222 @@
+"""Two teams look after themselves on one node, without affecting each other."""
+
+from __future__ import annotations
+
+import json
+
+import httpx
+import pytest
+from typer.testing import CliRunner
+
+from app.cli.main import app
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.access import ADMIN, bearer, config_with_auth
+from tests.kit.fixtures.cli import server
+
+URL = "http://127.0.0.1:9"
+JOB = {"schedule": "@daily", "webhook": {"url": URL}}
+SHOP = {"namespace": "shop"}
+
+
+class Teams:
+    """Ann administers `shop`, where Olga is an operator. Zoe administers `zebra`."""
+
+    def __init__(self, served, client):
+        self.served, self.client, self.keys = served, client, {"root": ADMIN}
+        for name, members in {
+            "shop": {"ann": "namespace:admin", "olga": "operator"},
+            "zebra": {"zoe": "namespace:admin"},
+        }.items():
+            self.call("root", "POST teams", name=name, namespaces=[name], members=members)
+            for user in members:
+                self.call("root", "POST users", name=user)
+                self.keys[user] = self.call("root", "POST keys", name=user, owner=user)["secret"]
+        self.call("root", "POST roles", name="banned", denied=["*"])
+
+    def call(self, user, request, status=None, **body):
+        method, path = request.split()
+        response = self.client.request(
+            method, path, json=body or None, headers=bearer(self.keys[user])
+        )
+        assert response.status_code == status if status else response.is_success, response.text
+        self.warnings = response.headers.get("X-Chronos-Warnings", "")
+        return response.json().get("data")
+
+    def run(self, user, command, stdin=None, **env):
+        arguments = ["--url", self.served.url, "--api-key", self.keys[user], *command.split()]
+        result = CliRunner().invoke(app, arguments, input=stdin, env=env, catch_exceptions=False)
+        assert result.exit_code == 0, result.output
+        return result.stdout
+
+
+@pytest.fixture(scope="module")
+def teams(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("teams")
+    with (
+        server(folder, config_with_auth(str(folder))) as served,
+        httpx.Client(base_url=f"{served.url}/api/v1/", timeout=60) as client,
+    ):
+        yield Teams(served, client)
+
+
+def test_an_open_run_stays_with_its_team(teams):
+    job = teams.call(
+        "ann", "POST workflows", name="refund", nodes={"ok": {"type": "approval"}}, **SHOP
+    )
+    run = teams.call("ann", f"POST jobs/{job['id']}/trigger")["id"]
+    teams.call("root", f"PATCH jobs/{job['id']}", namespace="zebra")
+    assert "stay in shop" in teams.warnings
+    teams.call("zoe", f"GET executions/{run}", 404)
+    teams.call("zoe", f"POST executions/{run}/cancel", 404)
+    teams.call("zoe", f"POST workflows/zebra/refund/runs/{run}/nodes/ok/approve", 404)
+    assert run in teams.run("ann", "run list -n shop")
+    teams.call("ann", f"GET workflows/shop/refund/runs/{run}")
+    teams.call("ann", f"POST executions/{run}/cancel")
+
+
+def test_a_team_undoes_only_its_own_import(teams):
+    def imported(namespace):
+        rows = [{"job_name": "a", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}]
+        return teams.call(
+            "root", "POST history/import", label="old", namespace=namespace, executions=rows
+        )["imported"]
+
+    assert (imported("shop"), imported("zebra")) == (1, 1)
+    teams.call("olga", "DELETE retention/imports/old?namespace=zebra", 403)
+    assert "1 run deleted" in teams.run("olga", "cluster history delete-import old")
+    assert (imported("shop"), imported("zebra")) == (1, 0)
+    assert teams.call("root", "DELETE retention/imports/old")["deleted"] == 2
+    assert "shop, zebra" in teams.warnings
+
+
+@pytest.mark.slow
+def test_two_users_have_a_key_of_one_name(teams):
+    password = "correct horse battery"
+    for user, stored in (("dan", "ci"), ("eve", "eve.ci")):
+        teams.call("root", "POST users", name=user)
+        teams.call("root", f"PUT users/{user}/-/password", password=password)
+        login = teams.client.post("auth/login", json={"user": user, "password": password})
+        teams.keys[user] = login.json()["data"]["token"]
+        assert teams.call(user, "POST keys", name="ci")["name"] == stored
+    assert teams.call("eve", "DELETE keys/ci")["name"] == "eve.ci"
+    teams.call("dan", "GET keys/ci")
+
+
+def test_deleting_a_user_revokes_their_node_tokens(teams):
+    teams.call("root", "POST users", name="gone")
+    tokens = tuple(
+        Draft(kind="key", namespace="", name=role, body={}, own={"join_token": "", "role": role})
+        for role in ("node", "worker")
+    )
+    teams.served.door.store.apply(ApplyResources(save=tokens), actor="gone")
+    teams.call("root", "DELETE users/gone")
+    assert "worker, which gone created, stays valid" in teams.warnings
+    teams.call("root", "GET keys/node", 404)
+    teams.call("root", "DELETE keys/worker")
+
+
+def test_a_rule_or_report_that_reaches_further_warns(teams):
+    teams.run("ann", f"alert channel set ops {URL}")
+    for selectors, covered in (
+        ({}, "shop"),
+        ({"tags": ["a"]}, "*"),
+        ({"jobs": ["zebra/a"]}, "zebra"),
+    ):
+        rule = teams.call("root", "POST rules", name="r", channels=["ops"], **SHOP, **selectors)
+        assert rule["covered_namespaces"] == [covered]
+        assert ("to limit it" in teams.warnings) is (covered != "shop")
+        teams.call("root", "DELETE rules/shop/r")
+    report = {"type": "report", "report": {"kind": "weekly", "channel": "ops"}}
+    teams.call("root", "POST jobs", name="weekly", schedule="@weekly", dispatch=report, **SHOP)
+    assert "covers all namespaces" in teams.warnings
+    assert "default/ops" in teams.warnings
+
+
+def test_moving_a_query_warns(teams):
+    teams.call("root", "POST queries", name="mine", namespace="zebra", sql="SELECT 1")
+    teams.call("root", "PUT queries/mine", sql="SELECT 2", **SHOP)
+    assert "zebra/mine was moved to shop" in teams.warnings
+
+
+def test_commands_use_the_home_namespace(teams):
+    document = json.dumps(JOB | {"name": "beat"})
+    assert "shop/beat" in teams.run("olga", "job apply -f -", document)
+    assert "default/beat" in teams.run("root", "job apply -f -", document)
+    run = teams.call("olga", "POST jobs/shop/beat/trigger")["id"]
+    assert run in teams.run("olga", "run list --job beat")
+    assert "shop" in teams.run("olga", "job get beat")
+    assert "shop" in teams.run("root", "job get beat", CHRONOS_DEFAULT_NAMESPACE="shop")
+    assert "olga" in teams.run("ann", "get team shop")
+    assert "shop" in teams.run(
+        "olga", "import crontab - --dry-run -o json", f"0 1 * * * curl {URL}/a\n"
+    )
+
+
+def test_an_administrator_manages_members_and_keys(teams):
+    teams.call("ann", "PATCH teams/shop", members={"new": "developer"})
+    teams.run("ann", "access key create deploy -r operator -n shop")
+    teams.call("zoe", "DELETE keys/deploy", 404)
+    teams.call("zoe", "POST keys", 409, name="deploy", roles=["viewer"], namespaces=["zebra"])
+    teams.call("zoe", "GET teams/shop", 404)
+    teams.run("ann", "access key rotate deploy")
+    teams.run("ann", "access key delete deploy")
+
+
+KEY = {"name": "k", "roles": ["viewer"], "namespaces": ["shop"]}
+
+
+@pytest.mark.parametrize(
+    ("route", "body"),
+    [
+        *(
+            ("PATCH teams/shop", {"members": {"zoe": role}})
+            for role in ("admin", "banned", "later")
+        ),
+        ("PATCH teams/shop", {"namespaces": ["shop", "zebra"]}),
+        ("POST apply", {"documents": [{"kind": "team", "name": "zebra", "namespaces": ["shop"]}]}),
+        ("POST users", KEY),
+        ("POST keys", KEY | {"roles": ["worker"]}),
+        ("POST keys", KEY | {"namespaces": ["*"]}),
+        ("POST keys", KEY | {"owner": "zoe"}),
+        ("POST keys", KEY | {"certificate": "zoe"}),
+        ("POST calendars", {"name": "c", "namespace": ""}),
+        ("POST schemas", {"name": "s", "event_types": ["*"], "definition": {}, "namespaces": []}),
+        ("POST audit/erase", {"person": "gone"}),
+        ("GET auth/who-can?permission=job:read&namespace=zebra", {}),
+    ],
+)
+def test_an_administrator_stays_within_the_namespace(teams, route, body):
+    teams.call("ann", route, 403, **body)
+
+
+def test_calendars_and_schemas_apply_only_to_their_team(teams):
+    teams.call("ann", "POST calendars", name="closed")
+    assert teams.call("root", "PUT calendars/closed", name="closed")["namespace"] == "shop"
+    teams.call("zoe", "PATCH calendars/closed", 403, namespace="zebra")
+    teams.call("zoe", "POST jobs", 400, name="a", namespace="zebra", calendar="closed", **JOB)
+    teams.call("ann", "POST jobs", name="open", calendar="closed", **JOB, **SHOP)
+    teams.call(
+        "ann",
+        "POST schemas",
+        name="order",
+        event_types=["order"],
+        definition={"required": ["total"]},
+    )
+    for user, namespace in (("ann", "shop"), ("zoe", "zebra")):
+        teams.call(user, "POST jobs", name="ship", namespace=namespace, **JOB)
+        teams.call(user, "POST triggers", name="ship", namespace=namespace, job="ship")
+        result = teams.call(user, "POST events", id=user, source="/t", type="order", data={})
+        assert ("schema order" in str(result)) is (user == "ann")
+
+
+def test_a_team_applies_its_export(teams):
+    teams.call("ann", "POST secrets", name="token", value="s3cr3t", **SHOP)
+    teams.call("ann", "POST calendars", name="exported")
+    teams.call("root", "POST namespaces", name="shop")
+    exported = teams.run("ann", "config export -n shop") + "---\n{kind: namespace, name: shop}\n"
+    assert "name: exported" in exported
+    for user in ("ann", "olga"):
+        added = f"---\n{{kind: semaphore, name: {user}, permits: 1}}"
+        assert "created" in teams.run(user, "apply -f -", exported + added)
+    guess = {"kind": "secret", "name": "token", "value": "s3cr3t", **SHOP}
+    teams.call("olga", "POST apply", 403, documents=[guess])
