@@ -7,6 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
+from app.cli.home import home_namespace
 from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
@@ -63,7 +64,7 @@ def add(
         namespace, _, name = name.rpartition("/")
     fields: dict[str, Any] = {
         "name": name,
-        "namespace": namespace,
+        "namespace": namespace or home_namespace(),
         "url": url,
         "host": host,
         "timeout": timeout,
