@@ -169,7 +169,7 @@ class Replica:
             state = msgspec.Raw(next(lines).rstrip())
             yield _encoder.encode(_Snapshot(1, through, pending, state))
             return
-        yield _encoder.encode(_Snapshot(FORMAT, through, pending)) + b"\n"
+        yield _encoder.encode_lines([_Snapshot(FORMAT, through, pending)])
         yield from lines
 
     def state_bytes(self) -> bytes:

@@ -20,6 +20,7 @@ import struct
 import zlib
 from collections.abc import Iterable
 from io import BufferedRandom
+from mmap import ACCESS_READ, mmap
 from pathlib import Path
 from typing import overload
 
@@ -46,7 +47,7 @@ def _record(body: bytes) -> bytes:
     return _FRAME.pack(len(body), zlib.crc32(body)) + body
 
 
-def _body_at(data: bytes, offset: int) -> bytes | None:
+def _body_at(data: mmap, offset: int) -> bytes | None:
     """Return the body of the journal record at `offset`; None if it is incomplete or corrupt."""
     if offset < 0 or offset + _FRAME.size > len(data):
         return None
@@ -73,10 +74,13 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         self._file: BufferedRandom | None = None
         self._failed = False
         self.fsyncs = 0
-        self._replay(self.path.read_bytes() if self.path.exists() else b"")
+        if self.path.exists() and self.path.stat().st_size:
+            # Mapped, so that a restart needs no more memory for the log than the node did before.
+            with self.path.open("rb") as file, mmap(file.fileno(), 0, access=ACCESS_READ) as data:
+                self._replay(data)
         self.reset(self._entries)
 
-    def _replay(self, data: bytes) -> None:
+    def _replay(self, data: mmap) -> None:
         """Load every valid record from the journal's contents."""
         offset = 0
         while (body := _body_at(data, offset)) is not None:
@@ -86,7 +90,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
             self._raise_if_damaged(data, offset)
             log.warning("journal: dropped %d bytes of an incomplete write", len(data) - offset)
 
-    def _raise_if_damaged(self, data: bytes, bad: int) -> None:
+    def _raise_if_damaged(self, data: mmap, bad: int) -> None:
         """Raise `JournalDamaged` if a later flush marker proves that corrupt data was flushed."""
         magic_offset = data.find(_MAGIC, bad)
         while magic_offset != -1:

@@ -59,7 +59,8 @@ def write(path: Path, prev: Entry, last: Entry, state: Iterable[bytes]) -> None:
         with gzip.GzipFile(fileobj=raw, mode="wb", compresslevel=1, filename="", mtime=0) as file:
             file.write(_MAGIC + _SIZE.pack(len(header)) + header)
             for piece in state:
-                file.write(piece)
+                for start in range(0, len(piece), PIECE_BYTES):  # zlib buffers a call's output
+                    file.write(piece[start : start + PIECE_BYTES])
         raw.flush()
         disk.flush(raw.fileno())
 
