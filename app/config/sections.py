@@ -136,6 +136,7 @@ class ClusterSettings(Section):
 
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Path("data/var/chronos-1")
+    memory_limit: ByteSize | None = Field(default=None, ge=256 << 20)
     standby: bool = False
     absence_alarm_us: Duration = Field(default=MINUTE_US, alias="absence_alarm", ge=SECOND_US)
     stopped_worker_alarm: bool = False

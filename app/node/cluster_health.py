@@ -103,6 +103,7 @@ class ClusterHealth:
     def _local_alarms(self) -> Iterator[Alarm]:
         node = self.node
         yield from health.storage_alarms(node.raft, node.history, node.feed.lost, node.id)
+        yield from health.memory_alarms()
         yield from self.probe_alarms()
 
     def _feature_alarms(self, namespaces: NamespaceSet) -> Iterator[Alarm]:

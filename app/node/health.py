@@ -16,6 +16,7 @@ from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.english import counted
 from engine.core.ids import Instant
+from engine.core.memory_budget import BUDGET, SHARE_USED
 from engine.core.system.files import flush_data, flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
@@ -309,6 +310,12 @@ def limit_alarms(view: View) -> Iterator[Alarm]:
     for reached in view.reached_limits():
         message = f"{reached}{';' if reached.cause else ':'} {reached.limit.hint}"
         yield Alarm(AlarmCode.LIMIT_REACHED, message, reached.limit.unit, reached.namespace)
+
+
+def memory_alarms() -> Iterator[Alarm]:
+    """Yield an alarm for each namespace whose new work this node refuses for lack of memory."""
+    for namespace in BUDGET.full_namespaces():
+        yield Alarm(AlarmCode.LIMIT_REACHED, SHARE_USED.format(namespace), "memory", namespace)
 
 
 def absent_workers(view: View, now_us: Instant, delay_us: int) -> list[Worker]:

@@ -42,6 +42,7 @@ from app.writes.gate import Gate
 from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.core.extras import missing_extra
+from engine.core.memory_budget import BUDGET
 from engine.core.skewed_clock import SkewedClock
 from engine.core.supervisor import Supervisor, spawn
 from engine.guard.namespace_set import NamespaceSet
@@ -88,6 +89,7 @@ class Node:
                 attempts=share.targets,
             )
 
+        BUDGET.setting = config.cluster.memory_limit or 0
         self._replication = replication = Replication(
             config,
             clock,
@@ -97,6 +99,7 @@ class Node:
             on_over=self._on_over,
         )
         self.id, self.raft, self.history = replication.id, replication.raft, replication.history
+        BUDGET.held = replication.view.held_bytes
         self._hooks = NodeHooks()
         self._dispatch = dispatch = Dispatch(replication, self._hooks, share.targets)
         self._scheduler = Scheduler(

@@ -137,3 +137,8 @@ class Services:
     attempts: AccessAuditor
     access: Access = FULL_ACCESS
     """The permissions of the caller for whom these services are scoped."""
+
+    @property
+    def team(self) -> NamespaceSet:
+        """The namespaces whose runs the caller may read, which identify it to the memory budget."""
+        return self.access.namespaces_with("execution:read")

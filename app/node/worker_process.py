@@ -101,6 +101,10 @@ class WorkerProcess(Generic[Answer]):
         # `Popen.__exit__` closes the pipes and waits.
         await asyncio.shield(loop.run_in_executor(None, self._process.__exit__, None, None, None))
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     def kill(self) -> None:
         """Kill the process. Safe to call from any thread, and after the process has exited."""
         self._process.kill()

@@ -14,10 +14,12 @@ from app.writes.level import ClusterLevel
 from app.writes.references import for_caller
 from app.writes.refused import Refused, forbidden, own_change, refused, suspended
 from engine.core.ids import sent_under, sub_request_id
+from engine.core.memory_budget import BUDGET
 from engine.guard.caller import Caller, responsible_user
 from engine.guard.escalation import GRANT_ANYTHING, first_missing_permission
 from engine.guard.need import Need
 from engine.raft.store import Store
+from engine.state.held_values import size_of
 from engine.state.messages import Accepted, Command, Rejected, Result
 from engine.state.messages.backfills import StartBackfill
 from engine.state.messages.cluster import Barrier
@@ -76,7 +78,7 @@ class Proposer:
         if isinstance(command, StartRedrive | StartRepair) and self._is_held():
             raise Refused("CONFLICT", _STANDBY_MESSAGE)
         if isinstance(command, TriggerJob | StartBackfill):
-            self._check_runs(command)
+            self._check_runs(command, request_id)
         await self._level.check(command)
         if self._make_key is not None and _gives_tokens(command):
             await self._make_key()
@@ -127,7 +129,7 @@ class Proposer:
                     caller, missing, "grant permissions that they do not have themselves"
                 )
 
-    def _check_runs(self, command: TriggerJob | StartBackfill) -> None:
+    def _check_runs(self, command: TriggerJob | StartBackfill, request_id: str) -> None:
         if self._is_held():
             raise Refused("CONFLICT", _STANDBY_MESSAGE)
         request = command if isinstance(command, TriggerJob) else command.backfill
@@ -139,6 +141,9 @@ class Proposer:
             )
         if job is not None and (reason := self._store.view.suspension(job.id)):
             raise suspended(job.name, reason)
+        is_new = self._store.view.result_of_request(request_id) is None
+        if job and is_new and (reason := BUDGET.refusal(job.namespace, size_of(command))):
+            raise Refused("RATE_LIMITED", reason)
 
     async def propose(self, command: Command, actor: str, request_id: str) -> Any:
         """Propose a command, and return the value with which the state machine accepted it.

@@ -24,6 +24,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.jobs.health import LastRun
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job
+from engine.state.held_values import recount_values
 from engine.state.pause_index import index_pauses
 from engine.state.referrers import index_steps
 from engine.state.released.conversion import add_typed_reasons
@@ -59,7 +60,9 @@ _rows = msgspec.json.Decoder(list[_JobRow])
 def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
     """Yield the canonical snapshot lines of a state, for nodes at log format level `level`."""
     batches = replace(state.batches, runs_by_trigger={}, size_by_trigger={})
-    state = replace(state, by_name={}, run_by={}, pauses_by_job={}, batches=batches)
+    state = replace(
+        state, by_name={}, run_by={}, pauses_by_job={}, batches=batches, held={}, held_by_run={}
+    )
     if level < LEVEL_OF_FORMAT:
         parts = {
             state_field.name: getattr(state, state_field.name) for state_field in fields(state)
@@ -70,7 +73,7 @@ def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
         return
     form = WITH_RESOURCES if state.resources else FORMAT
     head = replace(state, format=form, jobs={}, next_us={}, last_runs={})
-    yield _encoder.encode(head) + b"\n"
+    yield _encoder.encode_lines([head])  # appending the newline would copy all values of open runs
     next_us, last_runs = state.next_us.get, state.last_runs.get
     rows = (_JobRow(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
     while part := list(islice(rows, JOBS_PER_LINE)):
@@ -103,6 +106,7 @@ def decode_state(lines: Iterable[bytes]) -> State:
         add_typed_reasons(state)
     index_pauses(state)
     state.batches.recount()
+    recount_values(state)
     return state
 
 

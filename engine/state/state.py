@@ -139,6 +139,7 @@ class State:
         has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.
+        held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
     """
 
     format: int = 2
@@ -211,6 +212,10 @@ class State:
     has_marked_jobs: bool = False
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)
+    held: dict[str, int] = field(default_factory=dict, compare=False)
+    held_by_run: dict[ExecutionId, tuple[str, dict[str, int]]] = field(
+        default_factory=dict, compare=False
+    )
 
     @property
     def rules(self) -> Rules:

@@ -625,11 +625,7 @@ OTHER_TESTS = {
         "test_a_repository_over_a_limit_is_not_read",
     ),
     "RUNNING_QUERIES": (
-        "engine/history/test_sql_slots.py",
-        "test_a_refusal_names_the_limit_that_was_reached",
-    ),
-    "NODE_EXPORTS": (
-        "engine/history/test_sql_slots.py",
+        "engine/core/test_memory_budget.py",
         "test_a_refusal_names_the_limit_that_was_reached",
     ),
     "EVENT_STREAMS": (

@@ -16,6 +16,8 @@ OTHER_PROGRAMS = (
 UNSUPERVISED = {
     "engine/core/supervisor.py": "creates the supervised threads",
     "engine/raft/pysync/resolver.py": "resolves one host name",
+    "engine/core/memory_budget.py": "measures memory during one query or report",
+    "app/features/reports/report_dispatch.py": "runs one attempt, and passes on its error",
     "app/features/chaos/resource_load.py": "waits for one child process",
     "app/features/advice/analysis.py": "waits for one child process, and passes on its error",
     "app/features/plugins/hooks.py": "runs a list of callbacks once",

@@ -139,6 +139,10 @@ class VisibleView(View):
             batch for batch in self._unscoped.event_batches() if self._can_see_runs(batch.job_id)
         ]
 
+    def held_bytes(self) -> dict[str, int]:
+        held = self._unscoped.held_bytes()
+        return {name: size for name, size in held.items() if name in self._visibility.runs}
+
     def reached_limits(self) -> list[ReachedLimit]:
         reached = self._unscoped.reached_limits()
         return [limit for limit in reached if limit.namespace in self._visibility.jobs]

@@ -70,7 +70,9 @@ def _report(request: Request, framework: str, form: str) -> Response:
     now = services.clock.now_us()
     report = report_of(result, services.config.cluster.node_id, now)
     return report_file(
-        services.context.get(reporter).draw(report, form, "controls" if form == "csv" else None),
+        services.context.get(reporter).draw(
+            services.team, report, form, "controls" if form == "csv" else None
+        ),
         framework,
         now,
     )

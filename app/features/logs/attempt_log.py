@@ -21,6 +21,7 @@ from engine.core.english import counted
 from engine.core.errors import NotReady
 from engine.core.files import atomic_path
 from engine.core.ids import Instant
+from engine.core.memory_budget import BUDGET, LOG_READER
 from engine.logs.reader import LogReader
 from engine.logs.store import COLD_FOLDER, SUFFIX, LogId
 from engine.model.resource import DEPOT
@@ -34,6 +35,7 @@ POLL_S: Final = 0.1
 COPY_WAIT_US: Final = 3 * SECOND_US
 """How long a request waits for the rest of a log whose attempt has just ended."""
 FETCH_S: Final = 10.0
+MEMORY_WAIT_S: Final = 20.0
 _NOTICES: Final = {
     "copying": "the rest of the log is still being copied from the machine that ran it",
     "incomplete": "the end of the log is missing, because the machine that ran it did not send it",
@@ -67,6 +69,7 @@ async def open_log(
 
     Raises:
         Refusal: NOT_FOUND if the run has no such attempt.
+        LimitExceeded: the node has no memory for another reader.
     """
     ended = {attempt["attempt"]: attempt for attempt in run["attempts_detail"]}
     attempts = run["attempts"] - (run["status"] == "pending")
@@ -87,7 +90,8 @@ async def open_log(
             "notice": notice or _NOTICES.get(state, ""),
             "size_bytes": reader.size,
         }
-        yield AttemptLog(reader, status)
+        async with BUDGET.reserve_async(services.team, LOG_READER, MEMORY_WAIT_S):
+            yield AttemptLog(reader, status)
 
 
 @asynccontextmanager

@@ -240,7 +240,9 @@ async def _render_report(
         report = msgspec.structs.replace(report, summary=summary)
     if form == "json":
         return answer(msgspec.to_builtins(report) | {"queries": generator.queries})
-    rendered = await run_in_threadpool(services.context.get(reporter).draw, report, form, table)
+    rendered = await run_in_threadpool(
+        services.context.get(reporter).draw, services.team, report, form, table
+    )
     response = report_file(rendered, kind, parameters.until_us)
     if notice := window_notice(services.history, parameters.previous_us):
         response.headers[NOTICE_HEADER] = notice

@@ -94,7 +94,9 @@ async def export_sql_report(request: Request) -> Response:
         report = structs.replace(report, summary=f"{report.summary} The chart covers all rows.")
     if notice := notice_of(services, result):
         report = structs.replace(report, summary=f"{notice} {report.summary}")
-    rendered = await run_in_threadpool(services.context.get(reporter).draw, report, body.format)
+    rendered = await run_in_threadpool(
+        services.context.get(reporter).draw, services.team, report, body.format
+    )
     response = report_file(rendered, report.kind, services.clock.now_us())
     response.headers["X-Chronos-Truncated"] = str(result.truncated).lower()
     response.headers["X-Chronos-As-Of"] = as_of

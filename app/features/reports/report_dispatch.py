@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-from typing import Final
+from threading import Thread
 
 import msgspec
 
@@ -18,16 +17,16 @@ from app.features.notifications.sending import Undelivered
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
+from engine.core.memory_budget import BUDGET, REPORT_JOB
 from engine.dispatch.dispatcher import MakeDispatcher, MaySend, Request, WorkerLimits
 from engine.dispatch.reactor import Reactor
+from engine.guard.namespace_set import namespace_set_of
 from engine.model.jobs.job import Job
 from engine.model.jobs.target_document import report_document
 from engine.model.runs.attempt_trace import attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import AttemptReport
 
-THREADS_MAX: Final = 16
-"""Number of attempts that can wait for the reporter, each within its own timeout."""
 RunReportJob = Callable[[Request, Instant], tuple[str, str]]
 """Generates and sends the report of an attempt; returns its response and any warning."""
 
@@ -39,7 +38,6 @@ class ReportDispatcher:
         self._run = run
         self._reactor = reactor
         self._clock = clock
-        self._pool = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="report")
         self._in_flight: set[tuple[str, int]] = set()
         self._ended: deque[AttemptResult] = deque()
 
@@ -53,7 +51,9 @@ class ReportDispatcher:
     def begin(self, request: Request) -> None:
         """Start generating the attempt's report in a thread."""
         self._in_flight.add(_key(request))
-        self._pool.submit(self._run_attempt, request, self._clock.now_us())
+        Thread(
+            target=self._run_attempt, args=(request, self._clock.now_us()), name="report"
+        ).start()
 
     def collect(self) -> list[AttemptResult]:
         """Return the results of attempts that ended since the last call and were not aborted."""
@@ -70,15 +70,18 @@ class ReportDispatcher:
         self._in_flight.discard(_key(request))
 
     def close(self) -> None:
-        """Shut down the thread pool. The reporter ends the report processes."""
+        """Discard all attempts. The reporter ends the report processes."""
         self._in_flight.clear()
-        self._pool.shutdown(wait=False, cancel_futures=True)
 
     def _run_attempt(self, request: Request, started_us: Instant) -> None:
         outcome, error, response, warning = AttemptOutcome.SUCCESS, "", "", ""
         retry_after_us: int | None = 0
+        team = namespace_set_of((request.job.namespace,))
         try:
-            response, warning = self._run(request, started_us)
+            with BUDGET.reserve(team, REPORT_JOB, request.job.spec.timeout_us / 1e6):
+                if _key(request) not in self._in_flight:
+                    return
+                response, warning = self._run(request, started_us)
         except Undelivered as failure:
             outcome, error = AttemptOutcome.FAILED, str(failure)
             retry_after_us = None if failure.is_final else failure.retry_after_us

@@ -1,9 +1,8 @@
-"""Renders reports in subprocesses, with limited concurrency and a timeout."""
+"""Renders reports in subprocesses, within the memory budget and a timeout."""
 
 from __future__ import annotations
 
 import asyncio
-import threading
 import time
 from pathlib import Path
 from typing import Final
@@ -12,9 +11,11 @@ from analytics.reports.document import Report
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import RenderedReport, RenderRequest
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.limits.limit import LimitExceeded
+from engine.core.memory_budget import BUDGET, RENDERING, Reservation
+from engine.guard.namespace_set import NamespaceSet
 
 DRAW: Final = "app.features.reports.report_worker:draw"
-CONCURRENT_REPORTS_MAX: Final = 2
 SECONDS_MAX: Final = 60.0
 TIMEOUT_HINT: Final = "choose a shorter period, or limit the report to a namespace or a job"
 
@@ -28,29 +29,32 @@ class Reporter:
 
     def __init__(self, export_dir: Path):
         self._export_dir = export_dir
-        self._slots = threading.BoundedSemaphore(CONCURRENT_REPORTS_MAX)
         self._running: set[WorkerProcess[RenderedReport]] = set()
         self._closed = False
 
     def draw(
-        self, report: Report, form: str, table: str | None = None, seconds_max: float = SECONDS_MAX
+        self,
+        team: NamespaceSet,
+        report: Report,
+        form: str,
+        table: str | None = None,
+        seconds_max: float = SECONDS_MAX,
     ) -> RenderedReport:
-        """Render a report within `seconds_max`, which includes waiting for a free slot.
+        """Render a report within `seconds_max`, which includes waiting for the team's turn.
 
         Raises:
-            InvalidDocument: the table does not exist, or rendering timed out.
+            InvalidDocument: the table does not exist, or rendering timed out or ran out of memory.
             WorkerFailed: the subprocess failed.
         """
         request = RenderRequest(report, form, table)
         end = time.monotonic() + seconds_max
-        if not self._slots.acquire(timeout=seconds_max):
-            raise _render_timeout(seconds_max)
         try:
-            return asyncio.run(self._call_worker(request, end - time.monotonic()))
-        except TimeoutError:
+            with BUDGET.reserve(team, RENDERING, seconds_max) as memory:
+                return asyncio.run(self._call_worker(request, memory, end - time.monotonic()))
+        except (TimeoutError, LimitExceeded) as error:
+            if isinstance(error, LimitExceeded) and error.limit is not RENDERING.parallel:
+                raise
             raise _render_timeout(seconds_max) from None
-        finally:
-            self._slots.release()
 
     def close(self) -> None:
         """Kill all running report processes, and refuse new ones."""
@@ -58,17 +62,22 @@ class Reporter:
         for worker in tuple(self._running):
             worker.kill()
 
-    async def _call_worker(self, request: RenderRequest, seconds: float) -> RenderedReport:
+    async def _call_worker(
+        self, request: RenderRequest, memory: Reservation, seconds: float
+    ) -> RenderedReport:
         process = WorkerProcess(DRAW, RenderedReport, self._export_dir, nice=10)
         async with asyncio.timeout(seconds), process as worker:
             self._running.add(worker)
+            BUDGET.workers[worker.pid] = worker.kill
             try:
                 if self._closed:
                     raise WorkerFailed("the node is shutting down")
-                [[written]] = [results async for results in worker.request(request)]
+                with BUDGET.watch(memory, worker.pid):
+                    [[written]] = [results async for results in worker.request(request)]
                 return written
             finally:
                 self._running.discard(worker)
+                BUDGET.workers.pop(worker.pid, None)
 
 
 def timeout_error(seconds: float, field: str = "from", hint: str = TIMEOUT_HINT) -> InvalidDocument:

@@ -136,7 +136,9 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     if warning and channel and not is_sent:  # the failed tile might have had rows
         raise ChronosError(f"{warning} Generate {order.kind} on demand to see why.")
     if is_sent:
-        rendered = node.get(reporter).draw(report, order.format, seconds_max=seconds_left())
+        rendered = node.get(reporter).draw(
+            namespaces, report, order.format, seconds_max=seconds_left()
+        )
         file = Attachment(
             file_name(order.kind, parameters.until_us, rendered.suffix),
             rendered.media,

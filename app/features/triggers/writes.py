@@ -30,6 +30,7 @@ from engine.core.ids import (
     new_request_id,
     started_execution_id,
 )
+from engine.core.memory_budget import BUDGET
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of, identity_of
@@ -356,6 +357,8 @@ class EventWrites:
         size, in_flight = sum(len(match.event.event) for match in request[0]), self._in_flight_bytes
         if size and in_flight[namespace] and in_flight[namespace] + size > IN_FLIGHT_BYTES_MAX:
             raise Refused("RATE_LIMITED", _TOO_FAST)
+        if size and (reason := BUDGET.refusal(namespace, in_flight[namespace] + size)):
+            raise Refused("RATE_LIMITED", reason)
         in_flight[namespace] += size
         try:
             await self._pace(namespace, size)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +21,20 @@ def cgroup_memory(
 ) -> Iterator[tuple[int, int]]:
     """Yield the limit and the usage, in bytes, of each cgroup that limits this process."""
     return _cgroup_limits(_MEMORY_FILES, proc, groups)
+
+
+def machine_memory() -> int:
+    """Return the machine's physical memory in bytes."""
+    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+
+
+def process_memory(pid: int | str) -> int:
+    """Return a process's resident bytes that no file backs, or 0 if that is unknown."""
+    try:
+        _, resident, shared, *_ = Path(f"/proc/{pid}/statm").read_bytes().split()
+    except OSError:
+        return 0
+    return (int(resident) - int(shared)) * os.sysconf("SC_PAGE_SIZE")
 
 
 def cgroup_processes(

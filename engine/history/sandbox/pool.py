@@ -21,10 +21,10 @@ import orjson
 from msgspec.structs import replace
 
 import engine
-from engine.core import limits
 from engine.core.clock import FOREVER_US, SystemClock
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, new_query_id
+from engine.core.memory_budget import BUDGET, EXPORT, QUERY, REPORT_QUERY, Reservation, Workload
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import export_progress
 from engine.history.export.snapshots import snapshot
@@ -37,7 +37,6 @@ from engine.history.sandbox.protocol import (
     read_frame,
     write_frame,
 )
-from engine.history.sandbox.slots import FairSlots
 from engine.history.storage.memory_limits import QUERY_MB
 from engine.history.storage.schema import JOBS, STORED
 from engine.model.jobs.job import Document
@@ -149,10 +148,10 @@ class SqlStream:
 class _WorkerGroup:
     """Workers with the same time limits: for each response, and for a whole query."""
 
+    workload: Workload
     seconds_max: float
     total_seconds_max: float
     queue_seconds_max: float = 0.0
-    slots: FairSlots = field(default_factory=lambda: FairSlots(limits.RUNNING_QUERIES))
     idle: list[subprocess.Popen[bytes]] = field(default_factory=list)
 
 
@@ -227,14 +226,12 @@ class SqlSandbox:
         self._cold_storage = cold_storage or ColdStorageCache(self._export_dir)
         self._refresh_export = refresh_export
         self._rows_max = rows_max
-        self._memory_mb = memory_mb
-        self._query_workers = _WorkerGroup(seconds_max, seconds_max)
-        self._stream_workers = _WorkerGroup(
-            chunk_seconds_max,
-            STREAM_SECONDS_MAX,
-            slots=FairSlots(limits.NODE_EXPORTS, limits.STREAMED_EXPORTS),
+        self._memory_mb = BUDGET.database_mb(memory_mb)
+        self._query_workers = _WorkerGroup(QUERY, seconds_max, seconds_max)
+        self._stream_workers = _WorkerGroup(EXPORT, chunk_seconds_max, STREAM_SECONDS_MAX)
+        self._report_workers = _WorkerGroup(
+            REPORT_QUERY, chunk_seconds_max, chunk_seconds_max, chunk_seconds_max
         )
-        self._report_workers = _WorkerGroup(chunk_seconds_max, chunk_seconds_max, chunk_seconds_max)
         self._lock = threading.Lock()
         self._alive: set[subprocess.Popen[bytes]] = set()
         self._running: dict[str, RunningQuery] = {}
@@ -279,7 +276,7 @@ class SqlSandbox:
         Raises:
             InvalidDocument: the SQL was rejected, failed, timed out or was cancelled; the reason
                 says which.
-            LimitExceeded: the node was too busy to start it.
+            LimitExceeded: the node was too busy to start it, or ran out of memory.
             NotReady: a file of the export is being rebuilt.
         """
         running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
@@ -294,10 +291,10 @@ class SqlSandbox:
         workers = self._report_workers if context.is_report else self._query_workers
 
         def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
-            with self._slot(workers, sight):
+            with self._reserve(workers, sight) as memory:
                 self._refresh_export()
                 as_of = export_progress(self._export_dir)[1]
-                ((header, payload),) = self._responses(workers, running, request)
+                ((header, payload),) = self._responses(workers, memory, running, request)
             return header, payload, as_of
 
         with self._registered(running):
@@ -346,13 +343,13 @@ class SqlSandbox:
         self, running: RunningQuery, request: QueryRequest, context: QueryContext
     ) -> Generator[bytes, None, None]:
         workers = self._stream_workers
-        with self._registered(running), self._slot(workers, running.visibility):
-            ((header, _),) = self._responses(workers, running, request)
+        with self._registered(running), self._reserve(workers, running.visibility) as memory:
+            ((header, _),) = self._responses(workers, memory, running, request)
             with (
                 snapshot(self._export_dir, header["needs"]["files"]) as files,
                 self._supplied(request, header["needs"], running.visibility, context) as request,
                 closing(
-                    self._responses(workers, running, replace(request, snapshot=files))
+                    self._responses(workers, memory, running, replace(request, snapshot=files))
                 ) as responses,
             ):
                 for header, payload in responses:
@@ -370,9 +367,11 @@ class SqlSandbox:
         with self._cold_files(needs["days"], sight) as older:
             yield replace(request, older=older, computed=computed)
 
-    def _slot(self, workers: _WorkerGroup, sight: Visibility) -> AbstractContextManager[None]:
+    def _reserve(
+        self, workers: _WorkerGroup, sight: Visibility
+    ) -> AbstractContextManager[Reservation]:
         patience_s = workers.queue_seconds_max or self._query_workers.seconds_max
-        return workers.slots.hold(sight.runs, patience_s + KILL_EXTRA_S)
+        return BUDGET.reserve(sight.runs, workers.workload, patience_s + KILL_EXTRA_S)
 
     @contextmanager
     def _cold_files(self, day_names: list[str], sight: Visibility) -> Iterator[list[str]]:
@@ -427,7 +426,11 @@ class SqlSandbox:
                 del self._running[running.id]
 
     def _responses(
-        self, workers: _WorkerGroup, running: RunningQuery, request: QueryRequest
+        self,
+        workers: _WorkerGroup,
+        memory: Reservation,
+        running: RunningQuery,
+        request: QueryRequest,
     ) -> Generator[tuple[Document, bytes], None, None]:
         """Send a request to a worker, and yield any chunks and then its final response."""
         idle = self._take_idle_worker(workers)
@@ -439,10 +442,13 @@ class SqlSandbox:
         has_finished = False
         try:
             startup_s = 0 if idle else STARTUP_S
-            header, payload = _exchange(process, request, workers.seconds_max, startup_s, running)
-            while "chunk" in header:
-                yield header, payload
-                header, payload = _exchange(process, None, workers.seconds_max, 0, running)
+            with BUDGET.watch(memory, process.pid):
+                header, payload = _exchange(
+                    process, request, workers.seconds_max, startup_s, running
+                )
+                while "chunk" in header:
+                    yield header, payload
+                    header, payload = _exchange(process, None, workers.seconds_max, 0, running)
             has_finished = True
         finally:
             with self._lock:
@@ -462,7 +468,9 @@ class SqlSandbox:
     def _take_idle_worker(self, workers: _WorkerGroup) -> subprocess.Popen[bytes] | None:
         with self._lock:
             process = workers.idle.pop() if workers.idle else None
-        if process is not None and process.poll() is not None:
+        if process is not None and (
+            process.poll() is not None or process.pid not in BUDGET.workers
+        ):
             self._kill_worker(process)
             return None
         return process
@@ -486,9 +494,11 @@ class SqlSandbox:
         )
         with self._lock:
             self._alive.add(process)
+        BUDGET.workers[process.pid] = process.kill
         return process
 
     def _kill_worker(self, process: subprocess.Popen[bytes]) -> None:
+        BUDGET.workers.pop(process.pid, None)
         process.kill()
         process.wait()
         for pipe in (process.stdin, process.stdout):

@@ -24,6 +24,7 @@ from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import StepStatus, graph_of
 from engine.state.command_leases import is_command, mark_stopping
 from engine.state.flows import Abort
+from engine.state.held_values import charge, release
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
@@ -285,6 +286,8 @@ def ended(state: State, event: ExecutionEnded) -> None:
     """Remove a finished run from the state, and update its job's last-run record."""
     execution = event.execution
     stored = state.executions.pop(execution.id)
+    if execution.id in state.held_by_run:
+        release(state, execution.id)
     if stored.permits:
         update_slot_usage(state, stored, None)
     if stored.wants:
@@ -297,6 +300,8 @@ def ended(state: State, event: ExecutionEnded) -> None:
         del state.open_by_job[execution.job_id]
     if execution.part is not None:
         finish_step(state, event)
+        if parent := state.flows.get(execution.part.run):
+            charge(state, execution.part.run, "outputs", parent.kept)
         if execution.job_id not in state.jobs:  # an inline step, which users do not see as a job
             return
     flow = state.flows.pop(execution.id, None) if state.flows else None

@@ -17,6 +17,7 @@ from engine.model.runs.execution import (
 )
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.admission import admit_fire, is_outdated, slots_to_start_at_once, why_skipped
+from engine.state.held_values import charge_flow, charge_run
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -189,6 +190,7 @@ def prepare(state: State, command: PrepareRuns, context: Context) -> Decision:
 def prepared(state: State, event: RunPrepared) -> None:
     """Store a run with its completed context and its evaluated request."""
     state.executions[event.execution.id] = event.execution
+    charge_run(state, event.execution)
 
 
 @evolves(FiresSkipped)
@@ -225,6 +227,8 @@ def begun(state: State, event: AttemptBegun) -> None:
     if previous is not None and previous.after:
         update_waiting_index(state, previous, execution)
     state.executions[execution.id] = execution
+    if execution.context and (previous is None or previous.context is not execution.context):
+        charge_run(state, execution)
     if execution.epoch == EXTERNAL_EPOCH and (job := state.job_of(execution)).spec.is_workflow:
         begin_flow(
             state, execution, state.dispatched_version(execution) if execution.attempt > 1 else job
@@ -263,6 +267,10 @@ def added(state: State, event: ExecutionAdded) -> None:
     """Store a new pending run. A scheduled run also advances the job's next fire time."""
     execution = event.execution
     state.executions[execution.id] = execution
+    if execution.context or execution.change:
+        charge_run(state, execution)
+    if execution.id in state.flows:
+        charge_flow(state, execution.id)
     state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
     if execution.permits:
         update_slot_usage(state, None, execution)

@@ -27,6 +27,7 @@ from engine.model.workflows.workflow import (
 )
 from engine.state.broadcast import failure_summary
 from engine.state.flows import Flow, Items
+from engine.state.held_values import charge_flow
 from engine.state.levels import Rules
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
@@ -65,6 +66,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     flow.left = {name: len(before) for name, before in graph.before.items()}
     for name in graph.first:
         set_step(flow, graph, name, _initial_step(flow, graph, name, at))
+    charge_flow(state, execution.id)
 
 
 def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:

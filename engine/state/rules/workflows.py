@@ -24,6 +24,7 @@ from engine.model.runs.report import AttemptReport
 from engine.model.workflows.checkpoint import entry_path
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
+from engine.state.held_values import charge, size_of
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import ExecutionAdded
 from engine.state.messages.workflows import (
@@ -311,6 +312,7 @@ def spread(state: State, event: StepSpread) -> None:
     flow = state.flows[run]
     unstarted = dict.fromkeys(range(len(values)))
     flow.items[node] = Items(values=values, left=unstarted, is_broadcast=event.is_broadcast)
+    charge(state, run, f"items {node}", size_of(values))
     graph = graph_of(state.dispatched_version(state.executions[run]))
     reuse_entries(flow, node, is_read=flow.keeps_output(graph, node))
     if values and not flow.items[node].left:
@@ -371,6 +373,7 @@ def step_settled(state: State, event: StepSettled) -> None:
         error=settled.error,
     )
     set_step(flow, graph_of(event.job), settled.node, step)
+    charge(state, settled.run, "outputs", flow.kept)
 
 
 @evolves(FlowUndone)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from engine.core.ids import ExecutionId
 from engine.model.events.event_batch import EventBatch
 from engine.state.caps import ReachedLimit, reached_limits
+from engine.state.event_batches import namespace_of
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view.position import BaseView
 
@@ -35,6 +36,13 @@ class EventView(BaseView):
     def held_completions(self) -> dict[str, int]:
         """Return that index for the namespaces that are behind, because their queues were full."""
         return dict(self._state.batches.behind)
+
+    def held_bytes(self) -> dict[str, int]:
+        """Return the size of the values of open runs and waiting events, by namespace."""
+        held = self._state.held.copy()  # no lock, so that a large entry delays no measurement
+        for trigger, size in self._state.batches.size_by_trigger.copy().items():
+            held[namespace_of(trigger)] = held.get(namespace_of(trigger), 0) + size
+        return held
 
     def reached_limits(self) -> list[ReachedLimit]:
         """Return the limits that namespaces have reached, such as that of waiting events."""

@@ -17,6 +17,7 @@ from app.features.triggers.internal_events import InternalEventReader
 from app.features.triggers.writes import EventWrites
 from engine.core import limits
 from engine.core.limits.limit import Limit, Scope
+from engine.core.memory_budget import BUDGET
 from engine.core.supervisor import spawn
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
@@ -360,7 +361,7 @@ async def test_teams_can_save_queries_under_the_same_name(teams):
 @contextmanager
 def two_slots_of_b(workers):
     team = NamespaceSet(frozenset("b"))
-    with workers.slots.hold(team, 0), workers.slots.hold(team, 0):
+    with BUDGET.reserve(team, workers.workload, 0), BUDGET.reserve(team, workers.workload, 0):
         yield
 
 
@@ -377,11 +378,27 @@ async def exceed_waiting_queries(teams, monkeypatch, set_limit):
     workers = teams.door.services.sandbox._query_workers
     with two_slots_of_b(workers):
         waiting = asyncio.gather(teams.select("b"), teams.select("a"))
-        await asyncio.to_thread(wait_for, lambda: len(workers.slots._waiting) == 2)
+        await asyncio.to_thread(wait_for, lambda: len(BUDGET._waiting) == 2)
         refused = await teams.select("b")
     own, other = await waiting
     assert own.is_success
     return refused, other
+
+
+async def test_only_new_work_of_the_team_over_its_memory_share_is_refused(teams, monkeypatch):
+    start = partial(teams.client.post, "/api/v1/jobs/b/backup/trigger")
+    repeatable = teams.keys["b"] | {"Idempotency-Key": "first"}
+    assert (await start(headers=repeatable)).is_success
+    trigger = {"name": "t", "namespace": "b", "job": "backup", "event_types": ["order"]}
+    await teams.ok("b", "triggers", trigger)
+    monkeypatch.setattr(BUDGET, "held", lambda: {"b": BUDGET.size})
+    monkeypatch.setattr(BUDGET, "_refused_at", {})
+    for path, body in (("jobs/b/backup/trigger", None), ("events", {"type": "order", "data": {}})):
+        refused = await teams.call("b", path, body)
+        assert "b has used its share" in refused.text
+        assert (refused.status_code, refused.headers["Retry-After"]) == (429, "1")
+    assert (await start(headers=repeatable)).is_success
+    await teams.ok("a", "jobs/a/backup/trigger")
 
 
 SQL_CASES = {"STREAMED_EXPORTS": exceed_streamed_exports, "WAITING_QUERIES": exceed_waiting_queries}
@@ -405,4 +422,10 @@ async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_l
     ],
 )
 def test_a_case_exceeds_each_limit_of_a_namespace(name):
-    assert name in {"EVENT_RATE", "REPAIRS", *SQL_CASES, *(case[0] for case in STATE_CASES)}
+    assert name in {
+        "EVENT_RATE",
+        "REPAIRS",
+        "REPORT_JOBS",
+        *SQL_CASES,
+        *(case[0] for case in STATE_CASES),
+    }

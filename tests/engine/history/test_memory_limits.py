@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 
+from engine.core import memory_budget
 from engine.core.clock import SystemClock
 from engine.core.system.memory import cgroup_memory
 from engine.history.retention.cold_archive import write_day
@@ -34,14 +35,14 @@ def test_a_database_gets_a_share_of_the_container(tmp_path, monkeypatch, layout,
         (tmp_path / "self/cgroup").write_text(groups)
         (tmp_path / limit_file).write_text(f"{limit}\n")
         (tmp_path / limit_file).with_name(usage_file).write_text("1\n")
-    monkeypatch.setattr(memory_limits, "cgroup_memory", partial(cgroup_memory, tmp_path, tmp_path))
+    monkeypatch.setattr(memory_budget, "cgroup_memory", partial(cgroup_memory, tmp_path, tmp_path))
+    monkeypatch.setattr(memory_limits, "BUDGET", memory_budget.MemoryBudget())
     assert (memory_limit(HISTORY_MB), memory_limit(QUERY_MB)) == expected
 
 
 @pytest.mark.slow
 def test_a_day_of_large_responses_moves_to_cold_storage_in_a_small_container(tmp_path, monkeypatch):
-    monkeypatch.setattr(memory_limits, "cgroup_memory", lambda: [(1 << 30, 0)])
-    monkeypatch.setattr(memory_limits, "_history_mb", memory_limits._history_mb.__wrapped__)
+    monkeypatch.setattr(memory_budget.BUDGET, "setting", 1 << 30)
     history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     try:

@@ -1,0 +1,99 @@
+"""Tests for sharing a node's memory between teams."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
+
+import pytest
+
+from engine.core.limits.limit import MIB, LimitExceeded
+from engine.core.memory_budget import EXPORT, LOG_READER, QUERY, REPORT_JOB, MemoryBudget
+from tests.kit.cluster import wait_for
+
+
+def budget_of(processes, **held):
+    """Return a budget of 2 GiB, given the MiB of each process and of each namespace's values."""
+    budget = MemoryBudget(2048 * MIB, lambda pid: processes.get(pid, 0) * MIB)
+    budget.held = lambda: {name: size * MIB for name, size in held.items()}
+    return budget
+
+
+@pytest.mark.parametrize(
+    ("node", "held", "refused"),
+    [
+        (750, {"a": 550}, ""),
+        (850, {"a": 620, "b": 30}, "a"),
+        (850, {"a": 325, "b": 325}, "ab"),
+        (1500, {"a": 400, "b": 30}, "abc"),
+    ],
+)
+def test_the_teams_that_hold_the_most_are_refused_first(node, held, refused):
+    budget = budget_of({"self": node}, **held)
+    assert "".join(team for team in "abc" if budget.refusal(team, 2 * MIB)) == refused
+    assert budget.full_namespaces() == [*refused]
+    assert not budget.refusal("c", 1_000)
+
+
+def test_a_refusal_names_the_limit_that_was_reached():
+    budget = budget_of({"self": 1700})
+    for workload, team, reason in (
+        (QUERY, "b", "2 running queries"),
+        (EXPORT, "a", "2 streamed exports"),
+        (LOG_READER._replace(size=64 * MIB), "a", "2,048 MiB for the memory"),
+    ):
+        with (
+            budget.reserve("a", workload, 0),
+            budget.reserve("a", workload, 0),
+            pytest.raises(LimitExceeded, match=reason),
+            budget.reserve(team, workload, 0),
+        ):
+            pass
+
+
+def test_small_exports_of_many_teams_run_beside_a_query():
+    budget = budget_of({"self": 300})
+    with ExitStack() as stack:
+        for team in "aabbccddee":
+            stack.enter_context(budget.reserve(team, EXPORT, 0))
+        stack.enter_context(budget.reserve("a", QUERY, 0))
+
+
+@pytest.mark.parametrize("workload", [REPORT_JOB, LOG_READER])
+async def test_a_team_that_fills_the_queue_does_not_hold_up_another(workload):
+    budget = budget_of({"self": 1700})
+    with ExitStack() as stack:
+        with pytest.raises(LimitExceeded):
+            [stack.enter_context(budget.reserve("a", workload, 0)) for _ in range(100)]
+        async with budget.reserve_async("b", workload, 0):
+            pass
+
+
+def test_teams_take_turns():
+    budget, order = budget_of({}), []
+
+    def query(team):
+        with budget.reserve(team, QUERY, 60):
+            order.append(team)
+
+    with (
+        budget.reserve("c", QUERY, 0),
+        ThreadPoolExecutor(5) as pool,
+        budget.reserve("c", QUERY, 0),
+    ):
+        for count, team in enumerate("caabb", 1):
+            pool.submit(query, team)
+            wait_for(lambda count=count: len(budget._waiting) == count)
+    assert order == [*"ababc"]
+
+
+def test_idle_workers_are_killed_first_and_then_those_of_the_largest_team():
+    processes = {"self": 200, 1: 400, 2: 450, 3: 500, 4: 50}
+    budget, killed = budget_of(processes), []
+    budget.workers = {pid: partial(killed.append, pid) for pid in (1, 2, 3, 4)}
+    with ExitStack() as stack:
+        for pid, team in enumerate("aab", 1):
+            reservation = stack.enter_context(budget.reserve(team, EXPORT, 0))
+            stack.enter_context(budget.watch(reservation, pid))
+        processes["self"] = 600
+        wait_for(lambda: len(killed) == 2)
+    assert killed == [4, 2]
