@@ -15,6 +15,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
+from app.features.cluster.client import drain_and_remove
 from engine.core.alarms import AlarmCode
 from engine.core.english import counted
 
@@ -67,12 +68,20 @@ def remove_node(console: Console, nodes: list[dict[str, Any]]) -> None:
     labels = {node["address"]: f"{node['node_id']} ({node['role']})" for node in nodes}
     address = st.selectbox("Node", labels, None, format_func=labels.__getitem__, key="remove_node")
     st.caption(
-        "The node stops serving requests, and can then be shut down. The removal is refused if "
-        "the remaining nodes would have no quorum."
+        "The node gets up to five minutes to finish its runs, so keep this dialog open. It can "
+        "then be shut down. The removal is refused if the remaining nodes would have no quorum."
     )
     if st.button("Remove", type="primary", disabled=address is None) and address:
-        remove = functools.partial(console.client.cluster.remove_member, address)
-        if console.attempt(remove, "The node was removed") is not None:
+        progress, warnings = st.empty(), list[str]()
+        remove = functools.partial(
+            drain_and_remove, console.client, address, progress.text, warnings.append
+        )
+        with st.spinner("Removing the node"):
+            remaining = console.attempt(remove, "The node was removed")
+        progress.empty()
+        if remaining is not None:
+            if warnings:
+                console.flash("The node was removed before its runs finished", ":material/warning:")
             st.rerun()
 
 
@@ -99,8 +108,8 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
     to = st.selectbox("To", [MOST_CURRENT, *successors], key="handover_to")
     st.caption(
         f"The new leader takes over scheduling from {plain(leader)} without skipping any "
-        "run. Requests that are in progress are sent a second time, with the same "
-        "Idempotency-Key."
+        "run. Attempts in progress finish where they began, unless a node runs release 0.1.3 or "
+        "earlier."
     )
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
         return
@@ -257,7 +266,8 @@ def _show_progress(node: dict[str, Any]) -> None:
     """Show how far a node that is joining or catching up has come."""
     is_joining, progress = not node.get("voter", True), node.get("progress")
     if is_joining or progress:
-        waiting = "copying the log" if node["connected"] else "waiting for it to connect"
+        stage = "copying the log" if node["lag"] != 0 else "up to date, but not voting yet"
+        waiting = stage if node["connected"] else "waiting for it to connect"
         st.info(
             f"**{plain(node['node_id'])}** is {'joining' if is_joining else 'catching up'}: "
             f"{plain(progress or waiting)}.",

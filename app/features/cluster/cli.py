@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
@@ -12,7 +13,7 @@ from app.cli.session import connected, manual_hint, refuse
 from engine.core.alarms import AlarmCode
 
 if TYPE_CHECKING:
-    from app.sdk.chronos_client import Client, types
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Manage the cluster's nodes, workers, backups and regions.", no_args_is_help=True
@@ -22,7 +23,6 @@ COLUMNS: Final = (
     *("node_id", "role", "connected", "address", "http_address"),
     *("lag", "clock", "version"),
 )
-_DRAIN_REQUESTS: Final = 60  # each waits for five seconds
 _SHOWN: Final[tuple[str, ...]] = (
     *("cluster_id", "node_id", "leader", "term", "jobs_total", "running"),
     *("commit_index", "applied_index", "uptime_s", "version"),
@@ -107,28 +107,14 @@ def leave(
     node: Annotated[str, typer.Argument(help="ID or Raft address of the node to remove.")] = "",
 ) -> None:
     """Remove a running or dead node from the cluster, unless that would lose the quorum."""
+    from app.features.cluster.client import drain_and_remove
+
     if not node:
         refuse("name the node to remove; see: chronosctl cluster status")
     with connected(context) as client:
-        remaining = (_remove_when_idle(client, node) or client.cluster.remove_member(node))["nodes"]
+        report = partial(typer.echo, err=True)
+        remaining = drain_and_remove(client, node, report, report)["nodes"]
     write(f"{node} was removed, and can be stopped; the cluster now has {', '.join(remaining)}")
-
-
-def _remove_when_idle(client: Client, node: str) -> types.RemainingMembers | None:
-    """Remove a node once it has finished its runs, or return None if that is not possible."""
-    from app.sdk.chronos_client.errors import ApiError
-
-    for _ in range(_DRAIN_REQUESTS):
-        try:
-            return client.cluster.remove_member(node, drain=True)
-        except ApiError as error:
-            if error.code == "VALIDATION_ERROR":  # an earlier release
-                return None
-            if [detail.get("field") for detail in error.details] != ["drain"]:
-                raise
-            typer.echo(f"{error}; waiting", err=True)
-    typer.echo(f"removing {node} anyway; its unfinished attempts are lost", err=True)
-    return None
 
 
 @app.command()

@@ -1,0 +1,31 @@
+"""Removes a node for the command line and the console, after waiting for its runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+from app.client.errors import ApiError
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import Client, types
+
+DRAIN_REQUESTS: Final = 60  # each waits for five seconds
+
+
+def drain_and_remove(
+    client: Client, node: str, on_wait: Callable[[str], object], warn: Callable[[str], object]
+) -> types.RemainingMembers:
+    """Remove a node once it has finished its runs, or after five minutes."""
+    for _ in range(DRAIN_REQUESTS):
+        try:
+            return client.cluster.remove_member(node, drain=True)
+        except ApiError as error:
+            if error.code == "VALIDATION_ERROR":  # an earlier release
+                break
+            if [detail.get("field") for detail in error.details] != ["drain"]:
+                raise
+            on_wait(f"{error.message}; waiting")
+    else:
+        warn(f"removing {node} anyway; its unfinished attempts are lost")
+    return client.cluster.remove_member(node)
