@@ -142,6 +142,25 @@ def test_the_request_of_a_failed_leader_is_repeated(nodes, fault):
         assert final_status(other, run) == "success"
 
 
+def test_a_request_that_never_ends_does_not_keep_nodes_from_stopping(nodes, monkeypatch):
+    with target() as sink:
+        sink.may_respond.clear()
+        start_request(former := nodes.leader(), sink)
+        wait_for(lambda: sink.arrivals)
+        former.process.terminate()
+        wait_for(lambda: "waiting for running commands and requests" in former.log())
+        others = [node for node in nodes.nodes if node is not former]
+        assert [node.stop() for node in others] == [0, 0]
+        assert former.process.wait(PATIENCE_S) == 0  # no cluster is waiting for its result
+
+        monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__DRAIN_TIMEOUT", "1s")
+        nodes.start()
+        wait_for(lambda: len(sink.arrivals) == 2)
+        assert nodes.leader().stop() == 0
+        wait_for(lambda: len(sink.arrivals) == 3)
+        sink.may_respond.set()
+
+
 def test_a_worker_keeps_its_name_from_a_clone_and_leaves_a_frozen_node(nodes, tmp_path):
     first, second = nodes.followers()
     original = WorkerProcess(tmp_path / "original", "w", first).start()
