@@ -9,6 +9,7 @@ from app.node.leader_calls import LeaderClient
 from app.writes.refused import Refused
 from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Status
 from engine.raft.cluster_time import agree
+from engine.raft.membership import THIRD_NODE
 from engine.raft.pysync.node import RaftNode
 from engine.state.node_leases import is_on_node
 from engine.state.view import View
@@ -71,7 +72,8 @@ class LeadershipTransfer:
             raise Refused("CONFLICT", f"{to} has not joined yet: it cannot become leader")
         for peer in peers:
             if peer.address == address and not peer.is_voter:
-                raise Refused("CONFLICT", f"{to} is still joining: it cannot become leader")
+                remedy = f"; {THIRD_NODE}" if peer.awaits_third else ""
+                raise Refused("CONFLICT", f"{to} is still joining: it cannot become leader{remedy}")
             offset_us = peer.clock_offset_us
             if peer.address == address and offset_us is not None and not agree(offset_us):
                 message = f"the clock of {to} is {offset_us / 1e6:+.1f} s off the cluster's time"

@@ -7,6 +7,7 @@ from typing import Final
 
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.english import counted
+from engine.raft.membership import THIRD_NODE
 from engine.raft.pysync.status import RaftStatus
 from engine.state.view import View
 
@@ -45,10 +46,14 @@ def member_alarms(
                 name,
             )
         elif not peer.is_voter:
+            remedy = (
+                THIRD_NODE
+                if peer.awaits_third
+                else "see its log, and its progress in chronosctl cluster status"
+            )
             yield Alarm(
                 AlarmCode.NODE_JOINING,
-                f"the node {name} has not finished joining: {effect}; see its log, and its "
-                "progress in chronosctl cluster status",
+                f"the node {name} has not finished joining: {effect}; {remedy}",
                 name,
             )
 

@@ -203,6 +203,17 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
     return ""
 
 
+def unknown_secret_alarm(own: Hello) -> Alarm:
+    """Return the alarm of a restored node. Unauthenticated callers must not be able to stop it."""
+    return Alarm(
+        AlarmCode.FOREIGN_NODE,
+        f"nodes with another Raft secret keep connecting to {own.name}, so the cluster from before "
+        "the restore may be running every job a second time: stop its nodes, or restart "
+        f"{own.name} with their secret as cluster.raft.previous_secret, which stops them",
+        own.address,
+    )
+
+
 def conflict_alarms(own: Hello, peers: Collection[Hello]) -> Iterator[Alarm]:
     """Yield an alarm for each peer that belongs to another cluster or has this node's name."""
     for peer in _foreign(own, peers):

@@ -16,6 +16,7 @@ from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import fsync_file, write_atomically
 
 FILE: Final = "membership.json"
+THIRD_NODE: Final = "add a third node, or repeat its chronos join with --voter"
 JOIN_AGAIN: Final = "join it again with chronos join --replace, or with an empty data directory"
 CONFIRMED_VERSION: Final = 2
 """The first version that is written after every member has stored the cluster's identity."""
@@ -35,6 +36,7 @@ class Member(msgspec.Struct, frozen=True):
         is_static: whether it came from `cluster.raft.peers`, and so leaves when that list omits it.
         assigned_id: the ID of its data directory. A founding member, or one of an earlier release,
             has none here until it moves, because its ID is derived from its address.
+        awaits_third: whether it stays a learner of a sole voter until three members are ready.
     """
 
     address: str
@@ -42,6 +44,7 @@ class Member(msgspec.Struct, frozen=True):
     is_voter: bool = True
     is_static: bool = True
     assigned_id: str = ""
+    awaits_third: bool = False
 
     @property
     def id(self) -> str:

@@ -36,6 +36,8 @@ class MemberChange(msgspec.Struct, frozen=True):
     actor: str = ""
     member_id: str = ""
     drains: bool = False
+    awaits_third: bool = False
+    promotes: bool = False
 
 
 class MemberChanges:
@@ -45,17 +47,29 @@ class MemberChanges:
         self._node = node
         self._raft = node.replication.raft
 
-    async def add(self, name: str, address: str, *, replace: bool = False) -> Membership:
+    async def add(
+        self, name: str, address: str, *, replace: bool = False, awaits_third: bool = False
+    ) -> Membership:
         """Add a learner. With `replace`, first remove dead members with its name or address."""
         member_id = new_identifier() if self._node.view.rules().assigns_member_ids else ""
-        return await self._complete(MemberChange(name, address, replace, member_id=member_id))
+        return await self._complete(
+            MemberChange(name, address, replace, member_id=member_id, awaits_third=awaits_third)
+        )
+
+    async def promote(self, member: Member | None) -> None:
+        """Let a learner that is waiting for a third node vote without one."""
+        if member and member.awaits_third:
+            await self._complete(MemberChange(member.name, member.address, promotes=True))
 
     async def remove(self, node: str, *, actor: str, must_drain: bool = False) -> Membership:
-        """Remove the member with this name or Raft address, after briefly awaiting its attempts.
+        """Remove the member with this Raft address, after briefly awaiting its attempts.
 
         Raises:
             Refused: with `must_drain`, it has handed over but is still finishing attempts.
         """
+        if self._raft.membership.voters == {node}:  # a learner must take over
+            for learner in self._raft.membership.members:
+                await self.promote(learner)
         if self._node.view.rules().leases_node_attempts:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(DRAIN_S):
@@ -120,18 +134,31 @@ class MemberChanges:
         member = membership.find(change.node) or membership.find(change.address)
         if not change.address:
             return membership.without(member.address) if member else membership
+        if change.promotes:
+            if not (member and member.awaits_third):
+                return membership
+            is_voter = self._is_connected(member)  # otherwise it becomes one when it is back
+            return membership.with_member(
+                msgspec.structs.replace(member, is_voter=is_voter, awaits_third=False)
+            )
         newcomer = Member(
             change.address,
             change.node,
             is_voter=False,
             is_static=False,
             assigned_id=change.member_id,
+            awaits_third=change.awaits_third,
         )
         if member is None:
             return membership.with_member(newcomer)
         if member == newcomer:
             return membership
-        if msgspec.structs.replace(member, assigned_id=change.member_id) == newcomer:
+        if (
+            msgspec.structs.replace(
+                member, assigned_id=change.member_id, awaits_third=change.awaits_third
+            )
+            == newcomer
+        ):
             return membership.with_member(newcomer)  # an interrupted join is repeated
         taken = f"the cluster already has the node {member.name} at {member.address}"
         if member.name == self._node.id or self._is_connected(member):

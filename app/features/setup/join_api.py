@@ -91,7 +91,11 @@ async def _admit_node(node: NodeContext, join: JoinRequest, actor: Caller) -> Jo
     membership = node.replication.raft.membership
     if join.raft_address:
         changes = node.get(MemberChanges)
-        membership = await changes.add(join.name, join.raft_address, replace=join.replace)
+        membership = await changes.add(
+            join.name, join.raft_address, replace=join.replace, awaits_third=join.awaits_third
+        )
+    elif join.promotes:
+        await node.get(MemberChanges).promote(membership.find(join.name))
     action = "add_node" if join.raft_address else "use_join_token"
     node.replication.attempts.note(AccessEvent(action, str(actor), actor.address, join.name))
     response = _public_response(node)

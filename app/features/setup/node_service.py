@@ -27,7 +27,8 @@ def install_node(
     is_chosen = "data_dir" in cluster.model_fields_set
     data_dir = cluster.data_dir.absolute() if is_chosen else system_path("var/lib/chronos")
     options = dataclasses.replace(options, data_dir=data_dir)
-    node = SystemService("chronos", data_dir, options.config, (options, token and token.cluster_id))
+    arguments = (options, token and token.cluster_id, *(["--voter"] if options.is_voter else []))
+    node = SystemService("chronos", data_dir, options.config, arguments)
     is_worker_ready = worker is None or worker.is_ready()
     if is_worker_ready and node.is_current() and not (data_dir / REQUEST).exists():
         typer.echo(login_text(options.load(None)), err=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import secrets
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
@@ -60,6 +60,7 @@ class NodeOptions:
     http: str | None
     raft: str | None
     commands: str | None = None
+    is_voter: bool = field(default=False, repr=False)  # installed services have stored the repr
 
     def load(self, settings: dict[str, Any] | None) -> Config:
         """Return the configuration that the node would have with these or its stored settings."""
@@ -210,13 +211,19 @@ def _record_setup(config: Config, secret: str) -> None:
 def _former_secret(membership: Membership, data_dir: Path) -> dict[str, str]:
     """Return the setting with the Raft secret of the cluster that a directory was restored from."""
     try:
-        return {SECRET: Keyring(data_dir / datadir.KEYS).open(membership.sealed_secret, SECRET)}
+        secret = Keyring(data_dir / datadir.KEYS).open(membership.sealed_secret, SECRET)
     except KeyringError:
         _notify(
             f"warning: without the cluster's {datadir.KEYS}, this node gets a new Raft secret and "
             "cannot stop old nodes that come back; erase their disks"
         )
         return {}
+    if membership.restored_us:
+        _notify(
+            "this node has the backup's Raft secret. If that was rotated later, old nodes that "
+            "come back would also run the jobs; erase their disks"
+        )
+    return {SECRET: secret}
 
 
 def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
@@ -228,15 +235,19 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     is_set_up = current.get(RAFT) == config.cluster.raft.address
     # At a new address, a sole voter or its copy would become a cluster of its own.
     may_move = not replace and bool(known.voters - {stored.address})
+    own = known.at(stored.address)
+    promotes = bool(options.is_voter and own and own.awaits_third)
     try:
-        offer = request_join(token)
+        offer = request_join(
+            token, name=config.cluster.node_id if promotes else "", promotes=promotes
+        )
     except SetupError:
         # A member restarts without a valid token, and while the other nodes are down.
         is_removed = stored.address and stored.address not in known.addresses
         if (
             (is_set_up or (may_move and RAFT in current))
             and token.cluster_id in (known.cluster_id, *known.predecessors)
-            and not is_removed
+            and not (is_removed or promotes)
         ):
             return config if is_set_up else _move_member(config, current, stored)
         raise
@@ -279,11 +290,15 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     with datadir.lock_data_dir(data_dir):
         if not is_member:
             name, address = config.cluster.node_id, config.cluster.raft.address
-            added = request_join(token, name=name, raft_address=address, replace=replace)
-            joined = StoredMembership.of(msgspec.convert(added.membership, Membership), address)
+            # A script may be waiting for its second node to vote.
+            waits = len(membership.voters) == 1 and is_typed_by_user() and not options.is_voter
+            added = request_join(
+                token, name=name, raft_address=address, replace=replace, awaits_third=waits
+            )
+            membership = msgspec.convert(added.membership, Membership)
             if has_other_data:
                 _notify(f"the previous data is now in {datadir.set_aside(data_dir)}")
-            write_membership(data_dir / "raft", joined)
+            write_membership(data_dir / "raft", StoredMembership.of(membership, address))
         if not (data_dir / datadir.KEYS).exists():
             write_generated(data_dir / datadir.KEYS, offer.keyring)
         if offer.ca_key:
@@ -292,9 +307,11 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
         _save(config, offer.settings, offer.urls)
     _notify(f"{config.cluster.node_id} has joined the cluster {membership.cluster_id}")
     _report_settings(config, offer)
-    if len(membership.addresses | {config.cluster.raft.address}) == 2:
+    if len(membership.members) == 2:
         _notify(
-            "warning: a cluster of two nodes needs both. If you stop either before a third has "
+            "it votes once a third node has joined; for a cluster of two, repeat this with --voter"
+            if any(member.awaits_third for member in membership.members)
+            else "warning: a cluster of two nodes needs both. If either stops before a third has "
             "joined, no job runs and no node can join until it is back. To stop this one safely, "
             f"first run: chronosctl cluster leave {config.cluster.node_id}"
         )

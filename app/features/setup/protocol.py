@@ -84,6 +84,8 @@ class JoinRequest(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         sent_us: the sender's time, which limits how long a recorded request can be replayed.
         key_hash: the hash of the API key that a worker has generated.
+        awaits_third: see `Member`.
+        promotes: whether the member `name` is to stop waiting for a third node.
     """
 
     role: Role
@@ -94,6 +96,8 @@ class JoinRequest(msgspec.Struct, frozen=True, kw_only=True):
     raft_address: str = ""
     key_hash: str = ""
     replace: bool = False
+    awaits_third: bool = False
+    promotes: bool = False
 
 
 class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):

@@ -100,6 +100,9 @@ def join(
             help="Set other data in the directory aside, and take a dead member's name or address.",
         ),
     ] = False,
+    voter: Annotated[
+        bool, typer.Option("--voter", help="Let a second node vote without waiting for a third.")
+    ] = False,
     no_start: NoStart = False,
     service: AsService = False,
     with_worker: WithWorker = False,
@@ -120,7 +123,7 @@ def join(
                 raise SetupError(
                     "--labels and --commands need a worker token; a node gets the cluster's modes"
                 )
-            options = NodeOptions(config, data_dir, name, address, http, raft)
+            options = NodeOptions(config, data_dir, name, address, http, raft, is_voter=voter)
             if service:
                 _install_node(
                     options,
@@ -136,8 +139,10 @@ def join(
             return
         from app.features.setup.worker_setup import WorkerSetup, join_worker
 
-        if address or http or raft:
-            raise SetupError("--address, --http and --raft need a node token, not a worker token")
+        if voter or address or http or raft:
+            raise SetupError(
+                "--voter, --address, --http and --raft need a node token, not a worker token"
+            )
         data_dir = data_dir or (system_path(WORKER_SERVICE_DATA) if service else DATA)
         setup = WorkerSetup(data_dir.absolute(), config, name, labels, commands, users)
         if service:

@@ -19,6 +19,7 @@ from engine.raft.hello import (
     find_obstacle,
     find_rival,
     should_adopt,
+    unknown_secret_alarm,
 )
 from engine.raft.membership import StoredMembership, new_identifier
 from engine.raft.pysync.append import Message
@@ -234,6 +235,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self.step_down()
         self.obstacle = obstacle
         self.conflicts = tuple(conflict_alarms(own, self.heard.values()))
+        if own.committed.restored_us and self.encryptor and self.encryptor.keeps_rejecting(now()):
+            self.conflicts += (unknown_secret_alarm(own),)
         is_cleared = self._has_checked_rivals or self.is_standby
         self._may_lead = is_cleared and not obstacle and own.address in self.latest.voters
         self._send_hellos()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import struct
+from collections import deque
 from collections.abc import Sequence
 
 import pysyncobj.syncobj
@@ -18,6 +19,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 _NONCE_BYTES = 12
+_REJECTIONS, _REJECTIONS_S = 10, 30.0
 
 
 class Sealer:
@@ -29,6 +31,11 @@ class Sealer:
 
     def __init__(self, secrets: Sequence[str]) -> None:
         self.set_secrets(secrets)
+        self.rejected_at: deque[float] = deque(maxlen=_REJECTIONS)
+
+    def keeps_rejecting(self, now: float) -> bool:
+        """Return whether a node keeps connecting with an unknown secret. A rotation tries once."""
+        return sum(now - at < _REJECTIONS_S for at in self.rejected_at) == _REJECTIONS
 
     def set_secrets(self, secrets: Sequence[str]) -> None:
         self._secrets = [secret.encode() for secret in secrets]

@@ -24,6 +24,7 @@ class PeerStatus(Record, frozen=True, kw_only=True):
     clock_offset_us: int | None
     name: str = ""
     is_voter: bool = True
+    awaits_third: bool = False
 
 
 class RaftStatus(Record, frozen=True, kw_only=True):
@@ -83,6 +84,7 @@ def observe(replica: Replica) -> RaftStatus:
             clock_offset_us=replica.time.offset_us(node.id),
             name=members[node.id].name,
             is_voter=members[node.id].is_voter,
+            awaits_third=members[node.id].awaits_third,
         )
         for node in sorted(replica.followers, key=str)
     )

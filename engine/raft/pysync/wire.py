@@ -192,6 +192,8 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
                 data = session.open(data, mine=self.recvRandKey, theirs=self.sendRandKey)
             message = unpack(data)
         except ValueError as error:
+            if self.encryptor and not self._proven:
+                self.encryptor.rejected_at.append(now())
             return self._refuse(str(error))
         if message is None:
             return self._refuse("empty message")

@@ -1,13 +1,16 @@
 """Changing the settings, secret and addresses of a real cluster, and getting back into it."""
 
 import json
+import os
 import shutil
+import subprocess
+import sys
 
 import pytest
 
 from app.node.datadir import back_up, restore
 from tests.features.setup.test_setup_cluster import shell
-from tests.kit.cluster import job, target, wait_for
+from tests.kit.cluster import PATIENCE_S, SERVE, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -135,6 +138,64 @@ def test_a_restore_has_the_secret_of_a_manual_rotation(site, nodes):
     wait_for(lambda: sealed not in membership.read_text())
     assert "rotate it in the nodes' configuration" in control(first, "rotate-secret")
     assert restored_secret(site, first) == new
+
+
+def test_a_restore_from_before_a_rotation_raises_an_alarm_when_old_nodes_return(site, nodes):
+    first, *others = nodes
+    restored, archive = site.machine("n1"), site.folder / "backup.tar.gz"
+    first.stop()
+    back_up(first.data_dir, archive, "test")
+    assert "was rotated" in control(first.start().wait_until_healthy(), "rotate-secret")
+    for node in nodes:
+        node.stop()
+    restore(archive, restored.data_dir, replace=False)
+    shutil.copy(first.data_dir / "secrets.key", restored.data_dir)
+    restored.raft = first.raft
+    assert "If that was rotated later" in restored.init().log()
+    assert "another Raft secret" not in alarms(restored)
+    for node in others:
+        node.run("serve")
+    wait_for(lambda: "may be running every job a second time" in alarms(restored))
+    restart(restored, {"cluster": {"raft": {"previous_secret": generated(first)[SECRET]}}})
+    for node in others:
+        wait_for(lambda node=node: "a restore or recovery has replaced" in node.log())
+
+
+def join_in_terminal(node, token):
+    command = ["join", token, *node.identity(), "--data-dir", str(node.data_dir), "--no-start"]
+    screen, terminal = os.openpty()
+    with os.fdopen(screen, "rb"), os.fdopen(terminal, "wb"):
+        subprocess.run(
+            [sys.executable, "-m", *SERVE, *command],
+            env=os.environ | {"XDG_CONFIG_HOME": str(node.home / "config")},
+            stderr=terminal,
+            process_group=0,
+            timeout=PATIENCE_S,
+            check=True,
+        )
+    return node.run("serve").wait_until_healthy()
+
+
+@pytest.mark.parametrize("next_step", ["third node", "--voter", "leave"])
+def test_a_second_node_that_a_user_joins_stays_a_learner(site, next_step):
+    first = site.machine("n1").init()
+    token = first.printed_token()
+    second = join_in_terminal(site.machine("n2"), token)
+    assert "add a third node" in control(first, "transfer --to n2")
+    if next_step == "leave":
+        assert "the cluster now has n2" in control(first, "leave n1")
+        return
+    assert second.stop() == 0
+    with target() as server:
+        first.request("POST", "/api/v1/jobs", json=job("tick", server.url))
+        wait_for(lambda: server.arrivals)
+    if next_step == "--voter":
+        second.join(token, "--voter")
+    else:
+        join_in_terminal(site.machine("n3"), token)
+        assert first.voters() == {"n1"}
+        second.start()
+    wait_for(lambda: len(first.voters()) == len(site.machines))
 
 
 def test_a_lost_first_machine_and_a_lost_setup_folder(site, nodes):
