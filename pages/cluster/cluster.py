@@ -266,8 +266,7 @@ def _show_progress(node: dict[str, Any]) -> None:
     """Show how far a node that is joining or catching up has come."""
     is_joining, progress = not node.get("voter", True), node.get("progress")
     if is_joining or progress:
-        stage = "copying the log" if node["lag"] != 0 else "up to date, but not voting yet"
-        waiting = stage if node["connected"] else "waiting for it to connect"
+        waiting = "it does not vote yet" if node["connected"] else "waiting for it to connect"
         st.info(
             f"**{plain(node['node_id'])}** is {'joining' if is_joining else 'catching up'}: "
             f"{plain(progress or waiting)}.",
