@@ -30,7 +30,7 @@ def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
         Refusal: NOT_FOUND if there is no such resource.
     """
     resource = services.view.resource(kind.key(ref))
-    if resource is None and kind.name == "key":
+    if resource is None and kind.name == "key" and services.context.view.resource(kind.key(ref)):
         resource = services.view.resource(kind.key(personal_name(services.access.person, ref)))
     if resource is None:
         raise not_found(kind.name, ref, f"use a name listed by GET /api/v1/{kind.plural}")

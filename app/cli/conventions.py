@@ -21,6 +21,8 @@ QUALIFIED_NAME: Final = "namespace/name"
 JOB: Final = "JOB"
 """The placeholder of an argument or option that names a job, in the namespace of `-n` if alone."""
 _ID: Final = re.compile(r"(?:job|exe|fin)_[0-9a-f]{20}(?:\..+)?")
+_NOT_ONLY_NAMES: Final = ("report", "address")
+"""Arguments in which a word alone is a kind of report or a ping key, which has no namespace."""
 _GLOBAL: Final = "global_"
 """The prefix that keeps the name of a global option apart from a command's own parameters."""
 
@@ -60,7 +62,7 @@ def with_namespace_option(command: Any, group: str) -> Any:
     def run(namespace: str | None, **values: Any) -> Any:
         if namespace and not any(values[name] for name in names):
             raise typer.BadParameter("it applies to a name, and none is given", param_hint="-n")
-        for name in names:
+        for name in (name for name in names if namespace or name not in _NOT_ONLY_NAMES):
             values[name] = _map_refs(
                 lambda ref: qualified(ref, namespace, values.get("kind") or group), values[name]
             )
@@ -127,7 +129,13 @@ def qualified(ref: str, namespace: str | None, kind: str = "") -> str:
     Raises:
         typer.BadParameter: the name is in another namespace.
     """
-    if not (namespace or "/" in ref or is_id(ref) or kind in ("query", "queries")):
+    if not (
+        namespace
+        or "/" in ref
+        or is_id(ref)
+        or ref.startswith(("exe_", "fin_"))
+        or kind in ("query", "queries")
+    ):
         namespace = home_namespace(kind)
     if not namespace or is_id(ref) or ref.startswith(f"{namespace}/") or "://" in ref:
         return ref

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
+import time
 from contextlib import closing, suppress
-from typing import Final
+from typing import Any, Final
 
 from typer._click.globals import get_current_context
 
@@ -11,7 +13,7 @@ from app.client.errors import ApiError, Unreachable
 from app.config.environment import chosen_namespace
 from engine.core.errors import InvalidDocument
 
-TIMEOUT_S: Final = 5.0
+TIMEOUT_S: Final = 2.0
 _GLOBAL_WORDS: Final = ("calendar", "calendars", "cold-storage", "fleet")
 """The kinds and command groups without namespaces that are not named after a resource kind."""
 
@@ -41,8 +43,16 @@ def _request_home(url: str, api_key: str | None) -> str:
 
         # Some commands work without a node, and the others report these errors themselves.
         with (
-            suppress(ApiError, Unreachable, InvalidDocument, InvalidURL, ValueError),
+            suppress(ApiError, Unreachable, InvalidDocument, InvalidURL, ValueError, OSError),
             closing(ApiClient(url, api_key, timeout_s=TIMEOUT_S)) as client,
         ):
+            client.http.event_hooks["response"].append(_wait_for_rate_limit)
             return client.auth.whoami().get("home_namespace", "default")
     return "default"
+
+
+def _wait_for_rate_limit(response: Any) -> None:
+    """Wait if the lookup used up the caller's rate limit, so that the command is not refused."""
+    waits_s = re.findall(r";r=0;t=(\d+)", response.headers.get("RateLimit", ""))
+    if waits_s and response.is_success:
+        time.sleep(min(60, max(map(int, waits_s))))

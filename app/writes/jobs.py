@@ -195,8 +195,10 @@ class Jobs:
                 renamed = structs.replace(present, spec=spec)
                 warn_about_selectors(self._view, present, renamed, actor)
             if spec.namespace != present.namespace and self._view.open_executions(job.id):
-                reason = f"started workflow runs and running attempts stay in {present.namespace}"
-                hint = f"waiting runs and retries continue in {spec.namespace} unless cancelled"
+                reason = f"the job's open runs stay in {present.namespace}"
+                hint = "later edits do not apply to them; cancel those that should not finish"
+                if not self._level.rules.keeps_runs_in_namespace:
+                    hint = "until all nodes are upgraded, waiting runs and retries follow the job"
                 warn(spec, Problem("namespace", reason, hint))
             keeps = spec.has_same_fire_times(present.spec) and enabled
             if enabled and not (keeps and present.enabled):

@@ -51,6 +51,8 @@ def forbidden(
     granters = ", ".join(caller.granters()) if isinstance(caller, Caller) else ""
     reason = f"{caller} has no role that grants {need.permission}{scope}"
     hint = f"{granters} can grant it" if granters else "anyone with admin:users can grant it"
+    if need.delegated_to in access_of(caller).namespaces_with("job:read").names:
+        hint += f", or the role namespace:admin in {need.delegated_to}"
     message = f"{caller} may not {action}: it needs {need.permission}{scope}"
     problem = Problem("permission", reason, hint)
     return _with_missing_permission(need, Refused("FORBIDDEN", message, (problem,)))

@@ -46,8 +46,8 @@ from engine.model.resource import (
     VAULT,
     Resource,
     as_written,
+    delegated_namespace,
     key_of,
-    owning_namespace,
 )
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.rules.audit import HOLD
@@ -255,12 +255,12 @@ class Resources:
         stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
         if stored is None:
             return False
-        namespace = owning_namespace(stored)
-        read = Need(kind.permission("read"), stored.name if kind.name == NAMESPACE else namespace)
+        readers = {NAMESPACE: stored.name, "schema": delegated_namespace(stored)}
+        read = Need(kind.permission("read"), readers.get(kind.name, stored.namespace))
         return (
             (written.body, written.secrets) == (stored.body, dict.fromkeys(stored.sealed, HIDDEN))
             and access.permits(read)
-            and not access.permits(Need(kind.permission("update"), namespace))
+            and not access.permits(Need(kind.permission("update"), stored.namespace))
         )
 
     async def _unmatched_holds(
@@ -382,19 +382,18 @@ class Resources:
         """
         # The state machine deletes them too, but only once all nodes are upgraded.
         keys = self._view.resources("key") if resource.kind == "user" else ()
-        user_keys = {key.key for key in keys if key.body.get("owner") == resource.name}
+        user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         for key in keys:
             if (
                 "join_token" in key.own
                 and responsible_user(self._view, key.updated_by) == resource.name
             ):
-                effect = "stays valid until it expires or you revoke it"
-                if key.own["role"] == "node":  # it gives access to all of the cluster's data
-                    user_keys.add(key.key)
-                    effect = "is revoked"
-                message = f"the join token {key.name}, which {resource.name} created, {effect}"
+                message = (
+                    f"the {key.own['role']} token {key.name}, which {resource.name} created, stays "
+                    f"valid; to revoke it, run: chronosctl cluster token revoke {key.name}"
+                )
                 add_warning("key", ("", key.name), "name", message)
-        command = ApplyResources(delete=(resource.key, *sorted(user_keys)), comment=comment)
+        command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
         managed = git_referrers(self._view, resource)
         await self._proposer.propose(command, actor, request_id)
         warn_about_git(resource, managed, actor)

@@ -10,7 +10,7 @@ from engine.guard.namespace_set import EVERYWHERE, NamespaceSet, union
 from engine.guard.need import Need
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.role import permissions
-from engine.model.permission import covers
+from engine.model.permission import NAMESPACE_ADMIN, covers
 
 
 class Grant(NamedTuple):
@@ -59,6 +59,8 @@ class Access:
         """Return whether this access satisfies a required permission. `name` is the caller."""
         if need.owner and need.owner == self.person:
             return True
+        if need.delegated_to and need.delegated_to in self.administered(need.permission):
+            return True
         return (self._within is None or self._within.permits(need, name)) and any(
             (need.namespace in way.namespaces if need.namespace else way.namespaces.is_everywhere)
             and not (way.not_own and name and need.author == name)
@@ -100,9 +102,23 @@ class Access:
             else namespaces.within(self._within.where_unconditional(permission))
         )
 
+    def administered(self, permission: str = NAMESPACE_ADMIN) -> NamespaceSet:
+        """Return the namespaces that the caller administers, unless a role denies `permission`."""
+        own = union(
+            grant.namespaces for grant in self._grants if NAMESPACE_ADMIN in grant.permissions
+        ).except_for(self._denied(permission))
+        return own.within(self._within.administered(permission)) if self._within else own
+
+    def _denied(self, permission: str) -> NamespaceSet:
+        return union(
+            grant.namespaces for grant in self._grants if _covered(grant.denied, permission)
+        )
+
     def limited_to(self, namespace: str) -> Access:
         """Return the part of this access that applies in one namespace."""
-        return Access([Grant(("*",), NamespaceSet(frozenset({namespace})))], within=self)
+        return Access(
+            [Grant(("*", NAMESPACE_ADMIN), NamespaceSet(frozenset({namespace})))], within=self
+        )
 
     def has_same_grants(self, other: Access) -> bool:
         """Return whether another access has the same grants and the same upper bound."""
@@ -127,9 +143,7 @@ class Access:
         """Return the grants of one permission, computing and caching them on first use."""
         cached = self._grants_by_permission.get(permission)
         if cached is None:
-            denied = union(
-                grant.namespaces for grant in self._grants if _covered(grant.denied, permission)
-            )
+            denied = self._denied(permission)
             ways = [
                 _PermissionGrant(
                     grant.namespaces.except_for(denied),

@@ -13,6 +13,7 @@ from engine.guard.roles import BUILT_IN, role_of
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.team import TeamSpec
 from engine.model.kinds.user import Identity, UserSpec
+from engine.model.permission import NAMESPACE_ADMIN
 from engine.model.resource import Resource
 
 GRANTERS_MAX: Final = 3
@@ -169,7 +170,7 @@ class Directory:
             bounds = self.access(spec.owner) if spec.owner else None
             grants = self._grants_of_roles(spec.roles, spec.namespaces)
             if spec.owner and not spec.roles:
-                grants = [Grant(("*",), namespace_set_of(spec.namespaces))]
+                grants = [Grant(("*", NAMESPACE_ADMIN), namespace_set_of(spec.namespaces))]
             cached = self._accesses_of_keys[spec] = Access(grants, within=bounds)
         return cached
 

@@ -49,7 +49,8 @@ def first_missing_permission(held: Access, granted: Access) -> Need | None:
         )
         if missing:
             return Need(permission, "" if missing.others else min(missing.names))
-    return None
+    is_promotion = granted.administered().except_for(held.administered())
+    return Need("admin:users") if is_promotion and not held.permits(Need("admin:users")) else None
 
 
 def access_granted_by(

@@ -27,7 +27,8 @@ class Need(NamedTuple):
 
     `tags` are the job's tags, and `author` is the last editor of the affected resource. `found`
     describes what was looked up, so that a caller who may not see it gets a "not found" error. The
-    resource's `owner` needs no permission.
+    resource's `owner` needs no permission, and neither does an administrator of the namespace
+    `delegated_to`.
 
     `is_new` marks a check on what the caller is writing right now. It fails only for callers who
     have the permission in general, but not for their own changes.
@@ -40,6 +41,7 @@ class Need(NamedTuple):
     found: str = ""
     owner: str = ""
     is_new: bool = False
+    delegated_to: str = ""
 
 
 class StateLookup(Protocol):

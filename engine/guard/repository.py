@@ -11,8 +11,6 @@ from engine.model.ownership import REPOSITORY_PREFIX
 
 
 def repository_caller(name: str, spec: RepositorySpec) -> Caller:
-    """Return the caller for a repository, which manages the contents of its namespaces."""
+    """Return the caller for a repository, which has all permissions in its namespaces."""
     namespaces = ALL if EVERYWHERE in spec.namespaces else NamespaceSet(frozenset(spec.namespaces))
-    # Pushing to a team's repository must not change who has access.
-    denied = () if namespaces.is_everywhere else ("admin:users", "team:*", "namespace:*")
-    return Caller(REPOSITORY_PREFIX + name, Access([Grant(("*",), namespaces, denied)]))
+    return Caller(REPOSITORY_PREFIX + name, Access([Grant(("*",), namespaces)]))

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from engine.model.kinds.role import RoleSpec
+from engine.model.permission import NAMESPACE_ADMIN
 
 BUILT_IN: Final = {
     "admin": RoleSpec(description="Has all permissions.", permissions=("*",)),
@@ -55,12 +56,11 @@ BUILT_IN: Final = {
     ),
 }
 """The built-in roles. Custom roles cannot use these names."""
-# No custom role can have a colon in its name, so none that an earlier release stored is hidden.
-BUILT_IN["namespace:admin"] = RoleSpec(
+BUILT_IN[NAMESPACE_ADMIN] = RoleSpec.model_construct(
     description="Also manages the secrets, connections, members and API keys of its namespaces.",
     permissions=(
         *BUILT_IN["operator"].permissions,
-        *("secret:*", "connection:*", "team:read", "team:update", "admin:users"),
+        *("secret:*", "connection:*", "team:read", "team:update", NAMESPACE_ADMIN),
         *("exception:read", "experiment:read", "scaler:read"),
     ),
 )

@@ -11,6 +11,11 @@ from functools import lru_cache
 from typing import Final
 
 VERBS: Final = ("create", "read", "update", "delete")
+NAMESPACE_ADMIN: Final = "namespace:admin"
+"""The name of a built-in role, and the marker among its permissions that no pattern matches.
+
+No custom role can have a colon in its name or list the marker, so no earlier binding has it.
+"""
 BUILT_IN_PERMISSIONS: Final = {
     "job": "create read update delete trigger enable disable",
     "execution": "create read cancel replay",

@@ -68,8 +68,8 @@ class Resource(Record, frozen=True, kw_only=True):
         return key_of(self.kind, self.namespace, self.name)
 
 
-def owning_namespace(resource: Resource) -> str:
-    """Return the namespace whose permissions apply to a resource, or "" for the cluster's.
+def delegated_namespace(resource: Resource) -> str:
+    """Return the namespace whose administrators may manage a cluster-wide resource, or "".
 
     A team, schema or API key belongs to a namespace if it applies only there. A key that names a
     user or a certificate does not, because those are identities in the whole cluster.
@@ -80,7 +80,7 @@ def owning_namespace(resource: Resource) -> str:
         or body.get("owner")
         or body.get("certificate")
     ):
-        return resource.namespace
+        return ""
     names = body.get("namespaces", ())
     return str(names[0]) if len(names) == 1 and "*" not in names else ""
 

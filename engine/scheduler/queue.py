@@ -135,7 +135,7 @@ class DueQueue:
         """Check a run again at the next whole second, if time alone can end its wait."""
         if run.hold is Reason.PREPARATION and (version := self._view.job_of(run)):
             self.unprepared.setdefault(version.namespace, {})[run.id] = None
-        job = self._view.job(run.job_id) if run.wants else None
+        job = self._view.job(run.job_id) and self._view.job_of(run) if run.wants else None
         if run.hold or (job and (job.spec.as_cron or wait_limit_us(job, run, self._view.rules()))):
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 

@@ -276,7 +276,7 @@ def _held(state: State, run: Execution, obstacle: Obstacle) -> Execution:
 
 def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
     """Check a run's dependencies again. The returned run is due if it may go on."""
-    job, at = state.jobs[run.job_id], state.now
+    job, at = state.version_before_move(run) or state.jobs[run.job_id], state.now
     check = check_dependencies(state, job, run.scheduled_us)
     if check.after and run.due_us > at:
         return structs.replace(run, after=check.after, waited=check.summary)

@@ -132,7 +132,7 @@ def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
 
     One run of every group must end before the dependent run can start.
     """
-    job = state.jobs[execution.job_id]
+    job = state.version_before_move(execution) or state.jobs[execution.job_id]
     dependencies = job.spec.dependencies
     if dependencies is None or execution.id in state.awaited.ready:
         return []

@@ -125,6 +125,7 @@ class Rules:
         self.shares_settings: Final = level >= 6
         self.assigns_member_ids: Final = level >= 6
         self.leases_node_attempts: Final = level >= 6
+        self.keeps_runs_in_namespace: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
         self.records_attempt_reports: Final = level >= 6

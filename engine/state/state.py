@@ -249,12 +249,19 @@ class State:
         """Return the current version of a run's job.
 
         An inline workflow step stays as it was when its workflow run started. During a canary, the
-        new version only applies to runs that started with it.
+        new version only applies to runs that started with it. A run stays behind if its job moves.
         """
         job = self.jobs.get(execution.job_id) or self._step(execution)
+        if self.former and (former := self.version_before_move(execution)):
+            return structs.replace(former, enabled=job.enabled)
         if self.canaries and (canary := self.canaries.get(job.id)):
             return job if execution.job_version >= canary.version else self.stable_version(job)
         return job
+
+    def version_before_move(self, run: Execution) -> Job | None:
+        """Return the last version in a run's namespace, if its job has since moved to another."""
+        moves = (job for job in self.former.get(run.job_id, ()) if job.is_last_in_namespace)
+        return next((job for job in moves if job.version >= run.job_version), None)
 
     def stable_version(self, job: Job) -> Job:
         """Return a job's stable version, which handles all runs not assigned to its canary."""

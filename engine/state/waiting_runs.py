@@ -23,7 +23,9 @@ def recheck_all_dependents(state: State) -> None:
 
 def recheck(state: State, run: Execution) -> None:
     """Flag a waiting run for the leader if the result of its dependency check has changed."""
-    check = check_dependencies(state, state.jobs[run.job_id], run.scheduled_us)
+    check = check_dependencies(
+        state, state.version_before_move(run) or state.jobs[run.job_id], run.scheduled_us
+    )
     if (check.after, check.summary) != (run.after, run.waited):
         state.awaited.ready[run.id] = None
     else:

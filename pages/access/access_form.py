@@ -33,6 +33,7 @@ ROLE_SUMMARIES: Final = {
     "viewer": "Read-only access",
     "developer": "Creates, edits and runs jobs",
     "operator": "Manages jobs, their runs and their alerts",
+    "namespace:admin": "Also manages secrets, members and API keys",
     "admin": "Full access",
 }
 """The built-in roles that are meant for people, from the least to the most access."""

@@ -18,7 +18,7 @@ from app.console.widgets.layout import card, confirm_button, empty_state
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.english import counted
-from pages.access.roles import role_choice
+from pages.access.roles import TEAM_ROLES, role_choice
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -30,14 +30,14 @@ NAMESPACE_HELP: Final = "The key works only in this namespace. Leave this empty 
 _SECRET: Final = "_key_secret"  # a session state key
 
 
-def keys(console: Console, *, is_admin: bool) -> None:
+def keys(console: Console, *, is_admin: bool, has_roles: bool) -> None:
     """Show the API keys that the user may see, and the form that creates a new one."""
     keys_by_name = {
         key["name"]: key for key in console.client.keys.list() if _applies(key, console.namespace)
     }
     left, right = st.columns([3, 2])
     with right:
-        _form(console, is_admin=is_admin)
+        _form(console, is_admin=is_admin, has_roles=has_roles)
     with left:
         if not keys_by_name:
             hint = (
@@ -97,15 +97,18 @@ def _describe_access(key: types.Key) -> str:
     )
 
 
-def _form(console: Console, *, is_admin: bool) -> None:
+def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
     with card("New API key", key="key_form"):
         name = st.text_input("Name", key="key_name", placeholder="ci").strip()
         if console.namespace:
             st.session_state.setdefault("key_place", console.namespace)
         namespace = group_choice(console, "Namespace", key="key_place", help=NAMESPACE_HELP)
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
+        if has_roles and not is_admin:
+            hint = "With a role and your namespace, the key belongs to the team instead of you."
+            role = st.selectbox("Role", TEAM_ROLES, None, key="key_role", help=hint) or ""
         lasts = st.selectbox("Lifetime", LIFETIMES, key="key_lasts")
-        if not is_admin:
+        if not (is_admin or (role and namespace)):
             st.caption("This key belongs to you, and never has more permissions than you do.")
         if st.button("Create key", type="primary", icon=":material/key:"):
             document: types.KeyRequest = {"name": name}

@@ -17,26 +17,50 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state
 from engine.core.english import counted
 from pages.access.access_form import PASSWORDS_NEED_LOGINS, set_new_password
+from pages.access.roles import TEAM_ROLES
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def members(console: Console) -> None:
-    """Show the users, the selected user's details and the teams."""
-    users = {user["name"]: user for user in console.client.users.list()}
+def members(console: Console, *, is_admin: bool) -> None:
+    """Show the users, the selected user's details and the teams.
+
+    A namespace's administrator sees only the members of its teams, and not their accounts.
+    """
+    users = {user["name"]: user for user in console.client.users.list()} if is_admin else {}
     teams = console.client.teams.list()
     access = _roles_by_user(users, teams, console.namespace)
     if access:
-        _table(console, users, access)
-    else:
+        _table(console, users, access, is_admin=is_admin)
+    elif is_admin:
         hint = "Choose **Give access** to add a user and select what they may do."
         empty_state("No users yet", hint, key="users")
     chosen = st.query_params.get("id") or st.query_params.get("person")
     if chosen in access:
-        _user_details(console, chosen, users.get(chosen), teams)
+        _user_details(console, chosen, users.get(chosen), teams, is_admin=is_admin)
     if listed := [team for team in teams if console.namespace in ("", *team["namespaces"])]:
         _teams(console, listed)
+    if not is_admin:
+        _member_form(console, {team["name"]: team for team in listed})
+
+
+def _member_form(console: Console, teams: dict[str, types.Team]) -> None:
+    if not teams:
+        hint = "Ask an administrator of the cluster to create a team that has only your namespace."
+        empty_state("No team yet", hint, key="no_team")
+        return
+    with card("Add a member", "or change a member's role", key="member_form"):
+        row = st.container(horizontal=True, vertical_alignment="bottom")
+        name = row.text_input("User name", key="member_name", placeholder="ann").strip()
+        team = row.selectbox("Team", [*teams], key="member_team")
+        role = row.selectbox("Role", TEAM_ROLES, key="member_role", accept_new_options=True)
+        st.caption(
+            "To log in, they need single sign-on or an account from a cluster administrator."
+        )
+        if row.button("Save member", type="primary", key=resource_key("join", teams[team])):
+            join = partial(console.client.teams.patch, team, {"members": {name: role}})
+            _apply_change(console, f"join_{name}_{team}_{role}", join, "Member saved")
 
 
 def _roles_by_user(
@@ -58,7 +82,9 @@ def _scope_of(user: types.User) -> str:
     return ", ".join(user["namespaces"]) or "all namespaces"
 
 
-def _table(console: Console, users: dict[str, types.User], access: dict[str, list[str]]) -> None:
+def _table(
+    console: Console, users: dict[str, types.User], access: dict[str, list[str]], *, is_admin: bool
+) -> None:
     with card("Users", counted(len(access), "user"), key="everybody"):
         columns: list[Column[str]] = [
             Column("Name", lambda name: text(name, Link("", {"id": name})), order=str),
@@ -68,7 +94,7 @@ def _table(console: Console, users: dict[str, types.User], access: dict[str, lis
         table(
             console,
             [*access],
-            columns,
+            columns if is_admin else columns[:-1],
             key="people_table",
             noun="user",
             identify=lambda name: (name, name),
@@ -107,10 +133,10 @@ def _login_method(user: types.User | None) -> str:
 
 
 def _user_details(
-    console: Console, name: str, user: types.User | None, teams: list[types.Team]
+    console: Console, name: str, user: types.User | None, teams: list[types.Team], *, is_admin: bool
 ) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
-        if owned := console.client.owners.list_owned_resources(owner=name)["total"]:
+        if owned := is_admin and console.client.owners.list_owned_resources(owner=name)["total"]:
             st.info(
                 f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "
                 "transfer them under Owners before you revoke access."

@@ -11,6 +11,7 @@ from app.console.session import Console
 from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
 from app.console.widgets.resource_form import new_resource_button
+from engine.model.permission import NAMESPACE_ADMIN
 from pages.access.access_form import access_form, show_new_password
 from pages.access.keys import keys
 from pages.access.members import members
@@ -40,27 +41,29 @@ LOGINS_OFF: Final = (
 
 def render(console: Console) -> None:
     is_admin = console.client.auth.can_i(permission="admin:users")["allowed"]
-    with header("Access", "" if is_admin else "API keys for your programs"):
+    manages_people = is_admin or NAMESPACE_ADMIN in console.client.auth.whoami()["permissions"]
+    with header("Access", "" if manages_people else "API keys for your programs"):
         view = KEYS
-        if is_admin:
+        if manages_people:
             view = st.segmented_control(
                 "View",
-                [PEOPLE, ROLES, KEYS, OWNERS],
+                [PEOPLE, ROLES, KEYS, OWNERS] if is_admin else [PEOPLE, KEYS],
                 default=PEOPLE,
                 required=True,
                 label_visibility="collapsed",
                 key="people_view",
                 bind="query-params",
             )
+        if is_admin:
             new_resource_button(console, "user", "Give access", access_form, is_primary=True)
     if not console.person:
         st.warning(LOGINS_OFF, icon=":material/lock_open:")
     show_new_password()
     if view == PEOPLE:
-        members(console)
+        members(console, is_admin=is_admin)
     elif view == ROLES:
         roles(console)
     elif view == OWNERS:
         owners(console)
     else:
-        keys(console, is_admin=is_admin)
+        keys(console, is_admin=is_admin, has_roles=manages_people)

@@ -13,9 +13,11 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from engine.guard.roles import BUILT_IN
 from engine.model.kinds.role import permissions
-from engine.model.permission import covers
+from engine.model.permission import NAMESPACE_ADMIN, covers
 
 DEFAULT_PERMISSION: Final = "job:update"
+TEAM_ROLES: Final = ("viewer", "developer", "operator", NAMESPACE_ADMIN)
+"""The built-in roles that a namespace's administrator may grant."""
 
 
 def role_choice(console: Console, label: str, default: str, *, key: str) -> str:

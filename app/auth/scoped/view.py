@@ -34,8 +34,8 @@ from engine.model.resource import (
     REPOSITORY,
     SEMAPHORE,
     Resource,
+    delegated_namespace,
     key_of,
-    owning_namespace,
 )
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
@@ -366,8 +366,12 @@ class VisibleView(View):
         kind = KINDS.get(resource.kind)
         if kind and kind.owner and resource.body.get(kind.owner) == self._access.person != "":
             return True
-        namespaces = self._access.namespaces_with(kind.permission("read") if kind else "")
-        owner = owning_namespace(resource)
+        permission = kind.permission("read") if kind else ""
+        namespaces = self._access.namespaces_with(permission)
+        delegated = delegated_namespace(resource)
+        if delegated and resource.kind != "schema" and not namespaces.is_everywhere:
+            namespaces = self._access.administered(permission)
+        owner = resource.namespace or delegated
         return owner in namespaces if owner else namespaces.is_everywhere
 
     def resources(self, kind: str = "") -> list[Resource]:

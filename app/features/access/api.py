@@ -10,12 +10,13 @@ from starlette.requests import Request
 from app.api.deps import actor_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched, invalid
-from app.api.routing import ApiRouter, check, needs
+from app.api.routing import ApiRouter, needs
 from app.features.access.schemas import CanI, Where, WhoAmI, WhoCan
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.guard.need import Need
 from engine.model.kinds.role import permissions
+from engine.model.permission import NAMESPACE_ADMIN
 
 router = ApiRouter(prefix="/api/v1/auth", needs="", tags=["auth"])
 
@@ -37,7 +38,7 @@ async def whoami(request: Request) -> Reply[WhoAmI]:
     access = access_of(caller)
     scopes = {
         permission: access.namespaces_with(permission) for permission in sorted(permissions())
-    }
+    } | {NAMESPACE_ADMIN: access.administered()}
     return fetched(
         request,
         {
@@ -65,7 +66,6 @@ async def who_can(
     request: Request, permission: Permission, namespace: Namespace = ""
 ) -> Reply[WhoCan]:
     """List the users and API keys that have a permission."""
-    check(request, "admin:users", namespace, everywhere=not namespace)
     directory, need = (
         services_of(request).callers.directory,
         _parse_permission(permission, namespace),

@@ -62,12 +62,12 @@ async def create_key(request: Request, key: Key) -> Reply[KeySecret]:
     """
     services, actor = services_of(request), actor_of(request)
     document, access = await read_object(request), access_of(actor)
-    written, managed = KIND.read(document), access.namespaces_with("admin:users")
-    is_teams = (
-        written.body.get("roles")
-        and namespace_set_of(written.body.get("namespaces", ())).only in managed
+    written = KIND.read(document)
+    namespace = (
+        written.body.get("roles") and namespace_set_of(written.body.get("namespaces", ())).only
     )
-    if not (managed.is_everywhere or is_teams):
+    is_teams = namespace and namespace in access.administered("admin:users")
+    if not (access.namespaces_with("admin:users") or is_teams):
         document = {"owner": access.person} | document
     taken = services.context.view.resource(KIND.key(written.name))
     if taken and not services.view.resource(taken.key):

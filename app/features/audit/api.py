@@ -359,7 +359,7 @@ async def prove_consistency(
     responses=errors(400, 403, 409, 503),
     openapi_extra=json_body(ErasePerson),
 )
-@needs("admin:users", everywhere=True)
+@needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
     """Erase a former user's name and addresses, and those of their API keys, from the audit."""
     from engine.history.audit.erasure import count_mentions, keys_of  # rarely used

@@ -48,11 +48,12 @@ async def delete_import(
     label: str,
     key: Key,
     namespace: Annotated[str | None, Query(min_length=1)] = None,
+    dry_run: Annotated[bool, Query(description="Only count the runs.")] = False,
 ) -> Reply[ImportDeleted]:
     """Delete the runs that were imported under a label, on all nodes and in cold storage.
 
-    With `namespace`, this needs `execution:create` there. The default is your only namespace, or
-    else all, which needs `admin:cluster`. Runs on legal hold are deleted when their hold is.
+    This needs `admin:cluster`, or the role `namespace:admin` in `namespace`, which defaults to your
+    only namespace, or else to all. Runs on legal hold are deleted when their hold is.
     """
     services, actor = services_of(request), actor_of(request)
     command = DeleteHistory(labels=(label,), namespace=namespace or services.access.only_namespace)
@@ -64,12 +65,12 @@ async def delete_import(
     if label not in labels:
         raise not_found("import", label, "one of " + (", ".join(labels[:50]) or "none"))
     before = await run_in_threadpool(_count_runs, history, label, command.namespace)
-    if len(before) > 1:
+    if len(before) > 1 and not dry_run:
         message = (
             f"{label} had runs in {', '.join(before)}; name a namespace to delete only its runs"
         )
         add_warning("import", ("", label), "namespace", message)
-    finished = await carry_out(services, command, actor, key)
+    finished = not dry_run and await carry_out(services, command, actor, key)
     remaining = await run_in_threadpool(_count_runs, history, label, command.namespace)
     return answer(
         {
@@ -77,6 +78,7 @@ async def delete_import(
             "finished": finished,
             "deleted": before.total() - remaining.total(),
             "remaining": remaining.total(),
+            "namespaces": dict(before),
         }
     )
 

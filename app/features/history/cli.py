@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import suppress
 from typing import Annotated, Final
 
 import typer
 
-from app.cli.options import RunsInNamespace
+from app.cli.options import RunsInNamespace, Yes
 from app.cli.output import Output, OutputOption, show
-from app.cli.session import connected
+from app.cli.session import confirm, connected
+from app.client.errors import ApiError
+from app.config.environment import is_typed_by_user
 from engine.core.english import counted
 
 app = typer.Typer(help="Free disk space, and delete imported history.", no_args_is_help=True)
@@ -31,9 +35,15 @@ def delete_import(
     label: Annotated[str, typer.Argument(help="The label under which the runs were imported.")],
     namespace: RunsInNamespace = None,
     output: OutputOption = Output.TABLE,
+    yes: Yes = False,
 ) -> None:
     """Delete the runs that were imported under a label. This cannot be undone."""
     with connected(context) as client:
+        if not namespace and is_typed_by_user() and sys.stdin.isatty():
+            with suppress(ApiError):  # an older node rejects `dry_run`, and other errors recur
+                counts = client.retention.delete_import(label, dry_run=True).get("namespaces", {})
+                listed = ", ".join(f"{counted(n, 'run')} in {name}" for name, n in counts.items())
+                confirm(f"Without -n, this deletes {listed}. Continue?", yes=yes or len(counts) < 2)
         data = client.retention.delete_import(label, namespace=namespace)
     line = f"{counted(data['deleted'], 'run')} deleted"
     if data["remaining"]:

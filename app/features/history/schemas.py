@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NotRequired
+
 from app.api.envelope import ResponseModel
 
 
@@ -24,3 +26,5 @@ class ImportDeleted(ResponseModel):
     deleted: int
     remaining: int
     """Once finished, the runs that stay until their legal hold is deleted."""
+    namespaces: NotRequired[dict[str, int]]
+    """How many runs each namespace had under the label, apart from those in cold storage."""

@@ -27,6 +27,7 @@ from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
+from engine.guard.need import job_of_run
 from engine.history.readable import Readable
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
@@ -150,7 +151,7 @@ def _circuit_alerts(view: View, now: Instant) -> Iterator[Alert]:
         if run.awaits in down
     }
     for execution in latest.values():
-        job = view.job(execution.job_id)
+        job = view.job(execution.job_id) and job_of_run(view, execution.id)
         if job is not None and (target := job_server_name(job.spec)):
             alert = run_alert(job, execution, down[execution.awaits], now, outage_group(target))
             yield alert._replace(workflows=workflows_of(view, job, execution))
@@ -179,7 +180,7 @@ def _long_run_alerts(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     most = parse_duration(rule.spec.longer_than)
     for execution in view.open_executions():
         if execution.started_us and now - execution.started_us > most:
-            job = view.job(execution.job_id)
+            job = view.job(execution.job_id) and job_of_run(view, execution.id)
             if job is not None and rule.applies_to(job, AlertKind.LONG):
                 title = f"{name_of(job)} has run for more than {rule.spec.longer_than}"
                 if execution.failed_by:

@@ -39,6 +39,8 @@ INCOMPLETE: Final = {
     "heartbeat": "heartbeat jobs get new ping URLs",
 }
 """What another cluster lacks after it has applied the documents of a kind or a protocol."""
+_ADMINISTRATORS_KINDS: Final = ("exception", "experiment", "scaler")
+"""The kinds in a namespace that its operators do not manage, so their export may lack them."""
 _COMPUTED: Final = {
     "job": (*SET_BY_CHRONOS, "recent_runs", "compact"),
     "calendar": (*READ_ONLY, "closed", "spans", "through", "events", "warnings", "jobs"),
@@ -65,7 +67,8 @@ def export(
     """
     documents: list[Document] = []
     printed: list[Document] = []
-    notes, failures = [], []
+    notes: list[str] = []
+    failures: list[str] = []
     with connected(context) as client:
         for kind, plural in PLURALS.items():
             is_shared = namespace and is_global(plural)
@@ -82,7 +85,8 @@ def export(
                 if not error.is_forbidden:
                     raise
                 if not is_shared:
-                    failures.append(f"not exported: {plural}, because {error.message}")
+                    messages = notes if namespace and kind in _ADMINISTRATORS_KINDS else failures
+                    messages.append(f"not exported: {plural}, because {error.message}")
                 continue
             if is_shared:
                 found = [

@@ -8,7 +8,7 @@ from pydantic import Field
 from starlette.requests import Request
 
 from app.api.body import read_model
-from app.api.deps import Key, actor_of, node_of, services_of
+from app.api.deps import Key, actor_of, node_of
 from app.api.envelope import ApiModel, ResponseModel, errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
@@ -53,8 +53,7 @@ class JoinTokens(ResponseModel):
 @router.get("")
 async def list_join_tokens(request: Request) -> Reply[JoinTokens]:
     """List the join tokens that have not expired."""
-    view = services_of(request).view
-    keys = [key for key in valid_tokens(node_of(request)).values() if view.resource(key.key)]
+    keys = valid_tokens(node_of(request)).values()
     return fetched(request, {"tokens": [_document(key) for key in keys]})
 
 

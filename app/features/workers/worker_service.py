@@ -42,7 +42,7 @@ from engine.dispatch.secrets.substitution import (
     with_server,
 )
 from engine.guard.caller import access_of
-from engine.guard.need import target_needs
+from engine.guard.need import job_of_run, target_needs
 from engine.logs.store import LogStore
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
@@ -424,7 +424,7 @@ class WorkerService:
             execution = self._leased_execution(name, attempt)
             if execution is None or self._view.is_bound_to_worker(execution):
                 continue
-            job = self._view.job(execution.job_id) or self._view.sent_by(execution)
+            job = job_of_run(self._view, execution.id)
             if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
                 required = set(job.spec.labels)
                 if any(required.issubset(labels) for labels in other_labels):

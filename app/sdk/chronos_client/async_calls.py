@@ -3327,18 +3327,25 @@ class AsyncRetention(AsyncAsking):
         return result
 
     async def delete_import(
-        self, label: str, *, namespace: str | None = None, idempotency_key: str | None = None
+        self,
+        label: str,
+        *,
+        namespace: str | None = None,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
     ) -> types.ImportDeleted:
         """Delete the runs that were imported under a label, on all nodes and in cold storage.
 
-        With `namespace`, this needs `execution:create` there. The default is your only namespace,
-        or else all, which needs `admin:cluster`. Runs on legal hold are deleted when their hold
-        is.
+        This needs `admin:cluster`, or the role `namespace:admin` in `namespace`, which defaults to
+        your only namespace, or else to all. Runs on legal hold are deleted when their hold is.
+
+        Args:
+            dry_run: Only count the runs.
         """
         result: types.ImportDeleted = await self._asks(
             "DELETE",
             f"/api/v1/retention/imports/{label}",
-            {"namespace": namespace},
+            {"namespace": namespace, "dry_run": dry_run},
             key=idempotency_key,
         )
         return result

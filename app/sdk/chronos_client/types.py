@@ -4335,6 +4335,8 @@ class ImportDeleted(TypedDict):
     deleted: int
     remaining: int
     """Once finished, the runs that stay until their legal hold is deleted."""
+    namespaces: NotRequired[dict[str, int]]
+    """How many runs each namespace had under the label, apart from those in cold storage."""
 
 
 class ImportNote(TypedDict):

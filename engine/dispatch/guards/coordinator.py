@@ -246,12 +246,9 @@ class TargetCoordinator:
 
     def _target_changed(self, run: Execution) -> bool:
         view = self._store.view
-        job = view.job(run.job_id)
-        if job is not None:
+        if view.job(run.job_id) and (job := view.job_of(run)):
             with contained("run", run.id):
-                return (
-                    job_target_name(view.requested_version(job, run.job_version).spec) != run.awaits
-                )
+                return job_target_name(job.spec) != run.awaits
         return False
 
 

@@ -509,6 +509,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The release that last ran the job. Where releases differ, the job keeps that behavior."""
     upgraded_version: int = 0
     """The job's version at that time."""
+    is_last_in_namespace: bool = False
+    """Marks the former version with which open runs finish after the job has moved."""
 
     @property
     def max_wait_us(self) -> int | None:

@@ -42,11 +42,11 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
         return (6, "handovers to a calendar") if self.handovers else super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require the permission in the calendar's old and new namespace, and in its jobs'."""
+        """Admit an administrator of the calendar's old and new namespace, and of its jobs'."""
         jobs = (known.job(job_id) for job_id, _, _ in self.moved)
         affected = (self.calendar, known.calendar(self.calendar.name), *jobs)
         return [
-            Need(self.NEEDS, name)
+            Need(self.NEEDS, delegated_to=name)
             for name in sorted({item.namespace or "" for item in affected if item})
         ]
 
@@ -63,7 +63,7 @@ class DeleteCalendar(Command, frozen=True, kw_only=True):
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         stored = known.calendar(self.name)
-        return [Need(self.NEEDS, (stored.namespace or "") if stored else "")]
+        return [Need(self.NEEDS, delegated_to=(stored.namespace or "") if stored else "")]
 
 
 class CalendarSaved(Event, frozen=True, kw_only=True):

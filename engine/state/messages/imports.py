@@ -104,9 +104,8 @@ class DeleteHistory(Command, frozen=True, kw_only=True):
         )
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Let a caller who may import runs into a namespace undo that."""
-        is_undo = self.namespace and not self.jobs
-        return [Need("execution:create", self.namespace) if is_undo else Need(self.NEEDS)]
+        """Let a namespace's administrator undo its imports."""
+        return [Need(self.NEEDS, delegated_to="" if self.jobs else self.namespace)]
 
     @property
     def audit_subject(self) -> str:

@@ -22,7 +22,7 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.query import is_level_6_chart
-from engine.model.resource import Resource, key_of, owning_namespace
+from engine.model.resource import Resource, delegated_namespace, key_of
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 
@@ -144,11 +144,17 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             verb = "update" if stored else "create"
             owner = _owner(kind, draft, stored)
             resource = draft.as_resource()
-            namespace = owning_namespace(resource)
-            is_moved = stored and owning_namespace(stored) != namespace
+            namespace = delegated_namespace(resource)
+            is_moved = stored and delegated_namespace(stored) != namespace
             if namespace and (is_moved or reaches_beyond_namespace(known, resource, stored)):
                 namespace = ""
-            yield Need(kind.permission(verb), namespace, author=author, owner=owner)
+            yield Need(
+                kind.permission(verb),
+                draft.namespace,
+                author=author,
+                owner=owner,
+                delegated_to=namespace,
+            )
             if not only_disables(resource, stored):
                 yield from action_needs(kind, draft.namespace, draft.body)
             if is_resource_takeover(resource, stored):
@@ -164,7 +170,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             permission = kind.permission("delete") if kind else f"{name}:delete"
             yield Need(
                 permission,
-                owning_namespace(stored) if stored and name != "team" else namespace,
+                namespace,
+                delegated_to=delegated_namespace(stored) if stored and name != "team" else "",
                 owner=owner,
             )
 

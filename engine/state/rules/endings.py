@@ -275,6 +275,12 @@ def prune_former_versions(state: State, job_id: JobId) -> None:
     """Drop a job's former versions that no open run or canary uses."""
     if former := state.former.pop(job_id, None):
         used = {state.executions[key].job_version for key in state.open_by_job.get(job_id, ())}
+        if used:
+            used |= {
+                job.version
+                for job in former
+                if job.is_last_in_namespace and job.version > min(used)
+            }
         if canary := state.canaries.get(job_id):
             used.add(canary.base)
         if still_used := tuple(job for job in former if job.version in used):

@@ -279,6 +279,9 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         context.rules.records_attempt_versions and is_version_in_use(state, job)
     )
     former = job if is_kept else None
+    leaves_runs = job.namespace != changed.namespace and job.id in state.open_by_job
+    if leaves_runs and context.rules.keeps_runs_in_namespace:
+        former = structs.replace(job, is_last_in_namespace=True)
     is_renamed = context.rules.follows_references and _is_renamed(job, changed)
     if is_renamed:
         yield from note_lost_target(state, job)

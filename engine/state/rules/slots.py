@@ -97,7 +97,7 @@ def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
     runs = [
         run
         for run in state.executions.values()
-        if state.jobs[workflow_id(run.job_id)].namespace == name
+        if (state.version_before_move(run) or state.jobs[workflow_id(run.job_id)]).namespace == name
     ]
     if RUNNING in quotas:
         for run in runs:

@@ -60,7 +60,9 @@ def requeue_waiting_runs(state: State, job: Job, old: Job) -> None:
         return
     for key in state.open_by_job.get(job.id, ()):
         execution = state.executions[key]
-        if not (execution.is_waiting_for_permits or execution.wants):
+        if not (execution.is_waiting_for_permits or execution.wants) or state.version_before_move(
+            execution
+        ):
             continue
         # If the run waited for its target earlier, its due time is still the deadline of that wait.
         due_us = min(execution.due_us, state.now)

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import json
+import re
+from types import SimpleNamespace
 
 import httpx
 import pytest
 from typer.testing import CliRunner
 
 from app.cli.main import app
+from app.features.history import cli as history_cli
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.fixtures.cli import server
+from tests.kit.fixtures.pages import pages_of
+from tests.kit.page_node import field, press
 
 URL = "http://127.0.0.1:9"
 JOB = {"schedule": "@daily", "webhook": {"url": URL}}
@@ -24,7 +29,7 @@ class Teams:
     def __init__(self, served, client):
         self.served, self.client, self.keys = served, client, {"root": ADMIN}
         for name, members in {
-            "shop": {"ann": "namespace:admin", "olga": "operator"},
+            "shop": {"ann": "namespace:admin", "olga": "operator", "adam": "admin"},
             "zebra": {"zoe": "namespace:admin"},
         }.items():
             self.call("root", "POST teams", name=name, namespaces=[name], members=members)
@@ -42,10 +47,11 @@ class Teams:
         self.warnings = response.headers.get("X-Chronos-Warnings", "")
         return response.json().get("data")
 
-    def run(self, user, command, stdin=None, **env):
+    def run(self, user, command, stdin=None, code=0, **env):
         arguments = ["--url", self.served.url, "--api-key", self.keys[user], *command.split()]
         result = CliRunner().invoke(app, arguments, input=stdin, env=env, catch_exceptions=False)
-        assert result.exit_code == 0, result.output
+        assert result.exit_code == code, result.output
+        self.notices = result.stderr
         return result.stdout
 
 
@@ -74,7 +80,7 @@ def test_an_open_run_stays_with_its_team(teams):
     teams.call("ann", f"POST executions/{run}/cancel")
 
 
-def test_a_team_undoes_only_its_own_import(teams):
+def test_a_team_undoes_only_its_own_import(teams, monkeypatch):
     def imported(namespace):
         rows = [{"job_name": "a", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}]
         return teams.call(
@@ -82,9 +88,15 @@ def test_a_team_undoes_only_its_own_import(teams):
         )["imported"]
 
     assert (imported("shop"), imported("zebra")) == (1, 1)
-    teams.call("olga", "DELETE retention/imports/old?namespace=zebra", 403)
-    assert "1 run deleted" in teams.run("olga", "cluster history delete-import old")
+    teams.call("ann", "DELETE retention/imports/old?namespace=zebra", 403)
+    assert "1 run deleted" in teams.run("ann", "cluster history delete-import old")
     assert (imported("shop"), imported("zebra")) == (1, 0)
+    monkeypatch.setattr(history_cli, "is_typed_by_user", lambda: True)
+    monkeypatch.setattr(
+        history_cli, "sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True))
+    )
+    teams.run("root", "cluster history delete-import old", "n\n", code=1)
+    assert "1 run in shop, 1 run in zebra" in teams.notices
     assert teams.call("root", "DELETE retention/imports/old")["deleted"] == 2
     assert "shop, zebra" in teams.warnings
 
@@ -102,7 +114,7 @@ def test_two_users_have_a_key_of_one_name(teams):
     teams.call("dan", "GET keys/ci")
 
 
-def test_deleting_a_user_revokes_their_node_tokens(teams):
+def test_deleting_a_user_names_their_join_tokens(teams):
     teams.call("root", "POST users", name="gone")
     tokens = tuple(
         Draft(kind="key", namespace="", name=role, body={}, own={"join_token": "", "role": role})
@@ -110,8 +122,8 @@ def test_deleting_a_user_revokes_their_node_tokens(teams):
     )
     teams.served.door.store.apply(ApplyResources(save=tokens), actor="gone")
     teams.call("root", "DELETE users/gone")
-    assert "worker, which gone created, stays valid" in teams.warnings
-    teams.call("root", "GET keys/node", 404)
+    assert "node token node, which gone created, stays valid" in teams.warnings
+    teams.call("root", "DELETE keys/node")
     teams.call("root", "DELETE keys/worker")
 
 
@@ -162,6 +174,25 @@ def test_an_administrator_manages_members_and_keys(teams):
     teams.run("ann", "access key delete deploy")
 
 
+def test_the_home_namespace_leaves_other_words_alone(teams):
+    teams.run("olga", "report generate failures --format json")
+    job = teams.call(
+        "olga", "POST jobs", name="ping", schedule="@daily", dispatch={"type": "heartbeat"}, **SHOP
+    )
+    ping_key = re.search(r"/ping/([\w-]+)", str(job))[1]
+    teams.run("olga", f"job exec {ping_key} -- true")
+    assert not teams.notices
+
+
+def test_the_console_serves_a_namespace_administrator(teams):
+    with pages_of(teams.served.url, teams.keys["ann"]) as pages:
+        page = pages.open("access.people")
+        press(field(page, "User name").set_value("bob").run(), "Save member")
+        assert teams.call("root", "GET teams/shop")["members"]["bob"] == "viewer"
+        press(pages.open("access.people", id="bob"), "Revoke access")
+        assert "bob" not in teams.call("root", "GET teams/shop")["members"]
+
+
 KEY = {"name": "k", "roles": ["viewer"], "namespaces": ["shop"]}
 
 
@@ -187,6 +218,15 @@ KEY = {"name": "k", "roles": ["viewer"], "namespaces": ["shop"]}
 )
 def test_an_administrator_stays_within_the_namespace(teams, route, body):
     teams.call("ann", route, 403, **body)
+
+
+@pytest.mark.parametrize("user", ["olga", "adam"])
+def test_earlier_roles_do_not_administer_a_namespace(teams, user):
+    teams.call(user, "POST keys", 403, **KEY)
+    teams.call(user, "POST calendars", 403, name="c", **SHOP)
+    teams.call(user, "POST schemas", 403, name="s", event_types=["*"], definition={})
+    teams.call(user, "DELETE retention/imports/old?namespace=shop", 403)
+    teams.call(user, "GET teams/shop", 404 if user == "adam" else 403)
 
 
 def test_calendars_and_schemas_apply_only_to_their_team(teams):
@@ -215,6 +255,7 @@ def test_a_team_applies_its_export(teams):
     teams.call("root", "POST namespaces", name="shop")
     exported = teams.run("ann", "config export -n shop") + "---\n{kind: namespace, name: shop}\n"
     assert "name: exported" in exported
+    teams.run("olga", "apply -f -", teams.run("olga", "config export -n shop"))
     for user in ("ann", "olga"):
         added = f"---\n{{kind: semaphore, name: {user}, permits: 1}}"
         assert "created" in teams.run(user, "apply -f -", exported + added)

@@ -3,7 +3,7 @@
 from tests.kit.routes.requests import Case
 
 CASES = {
-    "create_calendar": Case("calendars", {"name": "$new_name", "namespace": ""}, is_global=True),
+    "create_calendar": Case("calendars", {"name": "$new_name"}, is_global=True),
     "read_calendar": Case("calendars/$calendar", is_shared=True),
     "update_calendar": Case("calendars/$calendar", {"name": "$calendar"}, is_global=True),
     "patch_calendar": Case("calendars/$calendar", {"description": "patched"}, is_global=True),

@@ -124,3 +124,39 @@ class CrontabOfADeveloper(Setup):
         (job,) = self.call("GET", "jobs?namespace=curl-lines")["jobs"]
         self.run(f"curl-lines/{job['name']}")
         assert [request.path for request in self.received] == ["/cron.php"]
+
+
+class RolesLimitedToANamespace(Setup):
+    """They get none of the abilities of `namespace:admin`, and lose none of their own."""
+
+    since = "0.1.2"
+    documents = "{kind: team, name: limited, namespaces: [limited]}"
+
+    def use(self):
+        scope = {"namespaces": ["limited"]}
+        requests = (
+            ("GET", "teams/limited", None),
+            ("PATCH", "teams/limited", {"members": {"guest": "viewer"}}),
+            ("GET", "keys/limited-admin", None),
+            ("POST", "keys", {"name": "limited", "roles": ["viewer"]} | scope),
+            ("POST", "calendars", {"name": "limited"}),
+            ("POST", "schemas", {"name": "limited", "event_types": ["a"], "definition": {}}),
+            ("GET", "auth/who-can?permission=job:read&namespace=limited", None),
+        )
+        keys = [
+            issue_key(self, f"limited-{role}", roles=[role], **scope)
+            for role in ("admin", "operator")
+        ]
+        return [self.request(*request, key).status_code for key in keys for request in requests]
+
+
+class ScriptOfATeam(Setup):
+    """A key with one namespace names a kind of report, and parses a table."""
+
+    since = "0.1.3"
+    documents = "{kind: rule, name: parsed, namespace: scripted, jobs: [scripted/*]}"
+
+    def use(self):
+        key = issue_key(self, "scripted", roles=["operator"], namespaces=["scripted"])
+        self.chronosctl("--api-key", key, "report", "generate", "failures", "--format", "json")
+        return self.chronosctl("--api-key", key, "alert", "rule", "list").splitlines()[0].split()
