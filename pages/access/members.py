@@ -58,7 +58,9 @@ def _member_form(console: Console, teams: dict[str, types.Team]) -> None:
         st.caption(
             "To log in, they need single sign-on or an account from a cluster administrator."
         )
-        if row.button("Save member", type="primary", key=resource_key("join", teams[team])):
+        if row.button(
+            "Save member", type="primary", disabled=not name, key=resource_key("join", teams[team])
+        ):
             join = partial(console.client.teams.patch, team, {"members": {name: role}})
             _apply_change(console, f"join_{name}_{team}_{role}", join, "Member saved")
 

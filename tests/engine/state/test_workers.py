@@ -285,6 +285,26 @@ def test_an_edit_sends_a_waiting_run_to_another_worker() -> None:
     assert log.state.executions[run].job_version == 2
 
 
+@pytest.mark.parametrize(("level", "namespace", "version"), [(5, "zebra", 4), (6, "default", 2)])
+def test_a_waiting_run_and_its_retry_stay_when_the_job_moves(level, namespace, version) -> None:
+    log = Log(level).with_jobs(command())
+    epoch = lead(log)
+    run = fire(log, epoch)
+    for name in ("default", "shop", "zebra"):
+        edited = command(namespace=name, description="edited").spec
+        log.ok(UpdateJob(id="job_a", spec=edited, enabled=True, next_us=20 * SECOND))
+    log.state = decode_state(encode_state(log.state))
+    join(log)
+    for attempt, outcome in ((1, "timeout"), (2, "success")):
+        log.now = max(log.now, log.state.executions[run].due_us)
+        log.ok(StartExecutions(epoch=epoch, begins=(Begin(run, attempt),)))
+        assert claim(log, turn=attempt) == [run]
+        sent = log.state.dispatched_version(log.state.executions[run])
+        assert (sent.namespace, sent.version) == (namespace, version)
+        log.ok(ReportAttempts(worker="w1", results=(result(run, outcome, attempt),)))
+    assert log.state.former == log.state.workers.waiting == {}
+
+
 def test_run_acquires_its_permits_when_a_worker_claims_it() -> None:
     jobs = [command(name, semaphores=["press"]) for name in "ab"]
     log = Log()
