@@ -16,6 +16,7 @@ import logging
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -45,10 +46,19 @@ from engine.history.storage.database import (
 from engine.history.storage.derived import DerivedTableUpdater, transaction
 from engine.history.storage.event_filter import EventBloomFilter
 from engine.history.storage.inserter import BatchInserter
+from engine.history.storage.large_values import (
+    EARLY_ROWS_MARKER,
+    LARGE_ROW_BYTES,
+    VALUE_TABLES,
+    BoundedRows,
+    configure_merges,
+    discard_early_rows,
+)
 from engine.history.storage.profile import WEEK_PROFILES
 from engine.history.storage.progress import WriteProgress
+from engine.history.storage.row_values import Row
 from engine.history.storage.run_index import RUN_POSITIONS
-from engine.history.storage.schema import STORED
+from engine.history.storage.schema import STORED, Table
 from engine.history.write_queue import WriteQueue
 from engine.proof.record import ERASURE
 from engine.state.messages import Committed
@@ -63,6 +73,7 @@ WRITE_WAIT_S: Final = 5.0
 QUEUE_WARNING_LENGTH: Final = 100_000
 KEEP_ALL: Final = Retention()
 PRUNE_EVERY: Final = 10_000  # groups written before old progress rows are deleted
+MERGES_FROM_GROUP: Final = 50  # a start does not wait for `configure_merges`
 DERIVED: Final = (RUN_POSITIONS, WEEK_PROFILES, LOAD_QUARTERS, LOAD_HOURS)
 _log = logging.getLogger(__name__)
 
@@ -342,6 +353,7 @@ class History:
     def _load_counters(self, cursor: duckdb.DuckDBPyConnection) -> None:
         """Read the history file's last written log index, row count and oldest run's time."""
         watermark = _number(cursor, "SELECT coalesce(max(idx), 0) FROM applied")
+        discard_early_rows(cursor, watermark)
         rows = sum(
             # trusted table names
             _number(cursor, f"SELECT count(*) FROM {table.name}")  # noqa: S608
@@ -356,7 +368,10 @@ class History:
             self._resolve_uncertain_commit()
             fresh = [entry for entry in group if entry.index > self.progress.watermark]
             if fresh:
-                rows = rowing.empty_rows()
+                rows = rowing.empty_rows() | {
+                    table.name: BoundedRows(partial(self._commit_early, table))
+                    for table in VALUE_TABLES
+                }
                 for entry in fresh:
                     rowing.project(entry, rows)
                 batches = {
@@ -370,6 +385,17 @@ class History:
                 self._block_cache.trim_if_due(inserter.cursor)
         if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
             self._has_logged_backlog = False
+
+    def _commit_early(self, table: Table, rows: list[Row]) -> None:
+        """Commit large rows before the rest of their group, since one entry can end many runs."""
+        self._in_doubt = True
+        with self._open_inserter() as inserter:
+            configure_merges(inserter.cursor)
+            with transaction(inserter.cursor):
+                marker = [EARLY_ROWS_MARKER, rows[-1][0]]
+                inserter.cursor.execute("INSERT INTO derived VALUES (?, ?)", marker)
+                inserter.insert(table.name, arrow_table(table, rows, marks_json=True))
+        self.progress = self.progress._replace(rows=self.progress.rows + len(rows))
 
     def _resolve_uncertain_commit(self) -> None:
         """Reload the history's counters after a failed commit, which may have taken effect anyway.
@@ -399,6 +425,10 @@ class History:
             self.marks.add(events)
         with self._open_inserter() as inserter:
             cursor = inserter.cursor
+            values = (batches[table.name] for table in VALUE_TABLES if table.name in batches)
+            is_large = any(batch.nbytes > len(batch) * LARGE_ROW_BYTES for batch in values)
+            if is_large or self._groups == MERGES_FROM_GROUP:
+                configure_merges(cursor)
             cursor.execute("BEGIN")
             try:
                 for name, batch in batches.items():
@@ -449,6 +479,7 @@ class History:
     def exclusive_transaction(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Provide a cursor for changing existing rows in one transaction, with writes paused."""
         with self.cursor() as cursor, self._writing:
+            configure_merges(cursor)
             try:
                 with transaction(cursor):
                     yield cursor

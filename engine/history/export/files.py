@@ -20,6 +20,7 @@ from engine.history.export.manifest import (
     write_manifest,
 )
 from engine.history.export.segments import day_folders, paths_on_disk, segment_path
+from engine.history.storage.large_values import has_large_values
 from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.schema import AUDIT, Table
 from engine.model.parameter import quote_literal
@@ -123,9 +124,8 @@ class ExportedTable:
             max([last, *(s.last for s in segments)]),
         )
         path = segment_path(self._root, self.table.name, day, first, last)
-        rows = write_parquet(
-            db, f"{self._select(day, first, last)} ORDER BY raft_index, raft_pos", path
-        )
+        order = "" if has_large_values(db, self.table) else " ORDER BY raft_index, raft_pos"
+        rows = write_parquet(db, self._select(day, first, last) + order, path)
         self._set_day(day, [ExportedFile.of(self._root, path, rows)])
 
     def rebuild_incomplete(

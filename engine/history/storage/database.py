@@ -109,6 +109,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
         config={
             "memory_limit": memory_limit(HISTORY_MB),
             "threads": "2",
+            "max_vacuum_tasks": "0",  # until `configure_merges` has found that they fit
             "allocator_background_threads": "true",
             "allocator_flush_threshold": ALLOCATOR_FLUSH_THRESHOLD,
             "allocator_bulk_deallocation_flush_threshold": ALLOCATOR_FLUSH_THRESHOLD,
@@ -140,7 +141,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
         export = quote_literal(f"{data_dir / 'export'}/")
         connection.execute(f"SET GLOBAL allowed_directories=[{export}]")
         connection.execute("SET GLOBAL enable_external_access=false")
-        connection.execute("SET GLOBAL allowed_configs=['memory_limit']")  # see block_cache.py
+        connection.execute("SET GLOBAL allowed_configs=['memory_limit', 'max_vacuum_tasks']")
         connection.execute("SET GLOBAL lock_configuration=true")
     except BaseException:
         with contextlib.suppress(duckdb.Error):

@@ -10,6 +10,8 @@ HISTORY_MB: Final = 2000
 QUERY_MB: Final = 512
 """The limit of one SQL query or analysis."""
 ROW_GROUP_ROWS: Final = 40_960
+BATCH_BYTES: Final = 16 << 20
+"""How many bytes of large values the history buffers before it writes them."""
 
 
 def memory_limit(wanted_mb: int) -> str:
@@ -24,4 +26,7 @@ def rows_that_fit(rows: int) -> int:
 
 def parquet_options() -> str:
     """Return the options with which the history writes Parquet."""
-    return f"FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE {rows_that_fit(ROW_GROUP_ROWS)}"
+    return (
+        f"FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE {rows_that_fit(ROW_GROUP_ROWS)}, "
+        f"ROW_GROUP_SIZE_BYTES {rows_that_fit(4 * BATCH_BYTES)}"
+    )

@@ -211,7 +211,8 @@ def project(committed: Committed, rows: Rows) -> int:
 
 
 def _add(rows: Rows, table: str, new_rows: list[Row]) -> int:
-    rows[table] += new_rows
+    for row in new_rows:  # one by one, so that `BoundedRows` counts them
+        rows[table].append(row)
     return len(new_rows)
 
 

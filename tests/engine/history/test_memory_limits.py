@@ -3,14 +3,20 @@
 from functools import partial
 
 import pytest
+from msgspec.structs import replace
 
 from engine.core import memory_budget
 from engine.core.clock import SystemClock
 from engine.core.system.memory import cgroup_memory
+from engine.history.export.files import ExportedTable
+from engine.history.queries.run_contexts import inputs_of
 from engine.history.retention.cold_archive import write_day
 from engine.history.storage import memory_limits
 from engine.history.storage.memory_limits import HISTORY_MB, QUERY_MB, memory_limit
+from engine.history.storage.schema import RUN_CONTEXTS
 from engine.history.store import History
+from engine.model.runs.context import RunContext
+from tests.engine.history.events import committed, ended
 
 V1 = ("4:memory:/docker/a\n3:cpu:/\n0::/", "memory/memory.limit_in_bytes", "memory.usage_in_bytes")
 V2 = ("0::/", "memory.max", "memory.current")
@@ -56,3 +62,56 @@ def test_a_day_of_large_responses_moves_to_cold_storage_in_a_small_container(tmp
             assert write_day(db, history.export_dir / "day", "2026-12-01", "old").attempts == 40_000
     finally:
         history.stop()
+
+
+@pytest.fixture
+def small_history(tmp_path, monkeypatch):
+    monkeypatch.setattr(memory_budget.BUDGET, "setting", 1 << 30)
+    history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=0)
+    history.start()
+    yield history
+    history.stop()
+
+
+def large_runs_end(index, count):
+    events = [ended(index, position)[1] for position in range(count)]
+    for position, event in enumerate(events):
+        context = RunContext(inputs={"file": f"{index:04}{position:04}" * 500_000})
+        events[position] = replace(event, execution=replace(event.execution, context=context))
+    return committed(index, "RecordResults", *events)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("entries", [1, 80])
+def test_runs_with_more_values_than_fit_in_memory_end_in_a_row(small_history, entries):
+    history = small_history
+    for index in range(1, entries + 1):
+        history.project(large_runs_end(index, 80 // entries))
+        assert history.wait_for(index, 60), history.write_error
+    history.stop()
+    history.start()
+    assert len(inputs_of(history, "exe_1_0")["file"]) == 4_000_000
+    table = ExportedTable(history.export_dir, RUN_CONTEXTS)
+    with history.cursor() as db:
+        [(day,)] = db.execute("SELECT DISTINCT recorded_at::DATE::TEXT FROM executions").fetchall()
+        table.rebuild(db, day, entries)
+        table.merge(db, day, 1, entries)
+    assert [file.rows for file in table.files()] == [80]
+
+    for _ in range(2):
+        history.remove([("DELETE FROM run_contexts", {})], [])
+    with history.cursor() as db:
+        assert db.execute("SELECT current_setting('max_vacuum_tasks')").fetchall() == [(100,)]
+
+
+def test_an_interrupted_write_of_large_values_leaves_no_duplicates(small_history, monkeypatch):
+    history, entry = small_history, large_runs_end(1, 6)
+    with monkeypatch.context() as patch:
+        patch.setattr(history, "_commit", None)
+        history.project(entry)
+        history.stop()
+    history.start()  # the entry is still queued
+    assert history.wait_for(1, 60)
+    with history.cursor() as db:
+        assert db.execute("SELECT count(*) FROM run_contexts").fetchall() == [(6,)]
+    assert history.rows == 12
