@@ -18,6 +18,7 @@ from typing import Final, Generic, TypeVar
 import msgspec
 
 from engine.core.errors import ChronosError, InvalidDocument, Problem
+from engine.core.memory_budget import BUDGET
 from engine.core.program import program
 
 LINE_BYTES_MAX: Final = 1 << 30
@@ -77,6 +78,8 @@ class WorkerProcess(Generic[Answer]):
         protocol = asyncio.StreamReaderProtocol(self._stdout)
         async with contextlib.AsyncExitStack() as cleanup:
             cleanup.push_async_callback(self._kill_and_reap)
+            BUDGET.helpers.add(process.pid)
+            cleanup.callback(BUDGET.helpers.discard, process.pid)
             if self._startup_nice:
                 niceness = os.getpriority(os.PRIO_PROCESS, 0) + self._startup_nice
                 os.setpriority(os.PRIO_PROCESS, process.pid, niceness)

@@ -20,10 +20,14 @@ from engine.core import limits
 from engine.core.limits.limit import BYTES, MIB, Limit, LimitExceeded, Scope
 from engine.core.system.memory import cgroup_memory, machine_memory, process_memory
 
-USABLE: Final = 0.9
+USABLE: Final = 0.95
 """The rest of the limit is for program code, small helpers and growth between two measurements."""
 GUARANTEED_BYTES: Final = MIB
 """A namespace may always hold this much, so that its ordinary runs start on a full node."""
+HEADROOM_MB: Final = 2000
+"""The most that the largest namespaces must leave free, which is what the history may need."""
+GROWTH_BYTES_PER_S: Final = 2048 * MIB
+"""How fast processes can allocate memory. The less is free, the more often they are measured."""
 MEASURE_S: Final = 0.02
 RETRY_S: Final = 0.25
 ALARM_S: Final = 60.0
@@ -68,17 +72,23 @@ class Reservation:
 class MemoryBudget:
     """Admits new values and transient work. This class is thread-safe.
 
+    Nothing is measured under the lock, because the API's event loop also takes it.
+
     Attributes:
         setting: the configured limit in bytes, or 0.
         held: returns the bytes of the values of open runs and waiting events, by namespace.
         workers: the function that kills each worker process, busy or idle, by process ID.
+        helpers: the IDs of other child processes, which are measured but never killed.
     """
 
     def __init__(self, setting: int = 0, measure: Callable[[int | str], int] = process_memory):
         self.setting = setting
         self.held: Callable[[], Mapping[str, int]] = dict
         self.workers: dict[int, Callable[[], None]] = {}
+        self.helpers: set[int] = set()
         self._measure = measure
+        self._sizes: dict[int, int] = {}
+        self._is_monitoring = False
         self._lock = threading.Lock()
         self._waiting: list[Reservation] = []
         self._running: list[Reservation] = []
@@ -88,10 +98,14 @@ class MemoryBudget:
     def _container(self) -> int:
         return min((limit for limit, _ in cgroup_memory()), default=1 << 63)
 
+    @cached_property
+    def _default_size(self) -> int:
+        return min(self._container, machine_memory())
+
     @property
     def size(self) -> int:
         """The memory that the node and its worker processes may use, in bytes."""
-        return self.setting or min(self._container, machine_memory())
+        return self.setting or self._default_size
 
     def database_mb(self, wanted_mb: int) -> int:
         """Return how far one DuckDB database may grow. The machine's size does not lower that."""
@@ -103,7 +117,7 @@ class MemoryBudget:
         if self._is_over_share(namespace, size):
             self._refused_at[namespace] = time.monotonic()
             return SHARE_USED.format(namespace)
-        if size:
+        if size > GUARANTEED_BYTES // 16:  # idle workers make room for large values
             self._evict()
         return ""
 
@@ -118,11 +132,12 @@ class MemoryBudget:
         if held[namespace] <= GUARANTEED_BYTES:
             return False
         # A snapshot or a restart needs a second copy of all values. The namespaces that hold the
-        # most must leave room for a third, which is for the others and for transient work.
+        # most must also leave room for the history to store them, which others can use meanwhile.
         total = held.total()
         needed = self._measure("self") + size + total
         is_large = held[namespace] * len(held) >= total
-        return needed > self.size * USABLE or (is_large and needed + total > self.size)
+        headroom = min(total, self.database_mb(HEADROOM_MB) * 1_000_000)
+        return needed > self.size * USABLE or (is_large and needed + headroom > self.size)
 
     @contextmanager
     def reserve(self, team: Hashable, workload: Workload, wait_s: float) -> Iterator[Reservation]:
@@ -155,13 +170,11 @@ class MemoryBudget:
         Raises:
             LimitExceeded: the block failed because the process was killed to free memory.
         """
-        reservation.pid, done = pid, threading.Event()
-
-        def monitor() -> None:
-            while not done.wait(MEASURE_S):
-                self._evict()
-
-        threading.Thread(target=monitor, name="memory-budget", daemon=True).start()
+        with self._lock:
+            reservation.pid = pid
+            if not self._is_monitoring:
+                threading.Thread(target=self._monitor, name="memory-budget", daemon=True).start()
+                self._is_monitoring = True
         try:
             yield
         except Exception as error:
@@ -170,7 +183,16 @@ class MemoryBudget:
             raise
         finally:
             reservation.pid = 0
-            done.set()
+
+    def _monitor(self) -> None:
+        pause_s = MEASURE_S
+        while True:
+            time.sleep(min(max(pause_s, MEASURE_S), RETRY_S))
+            pause_s = self._evict() / GROWTH_BYTES_PER_S
+            with self._lock:
+                self._is_monitoring = any(work.pid for work in self._running)
+                if not self._is_monitoring:
+                    return
 
     @contextmanager
     def _queued(self, new: Reservation) -> Iterator[Reservation]:
@@ -197,20 +219,21 @@ class MemoryBudget:
 
     def _grant(self) -> None:
         """Start all waiting work that may start. A team that is served goes to the back."""
+        available = self._available()
         with self._lock:
-            while chosen := self._next():
+            while chosen := self._next(available):
                 self._waiting.remove(chosen)
                 self._waiting.sort(key=lambda other: other.team == chosen.team)
                 self._running.append(chosen)
                 chosen.granted.set()
 
-    def _next(self) -> Reservation | None:
+    def _next(self, available: float) -> Reservation | None:
         counts = _counts(self._running)
         ready = [work for work in self._waiting if not _parallel_limit(work, counts)]
         if not ready:
             return None
         usage = self._usage()
-        free = self._available() - usage.total()
+        free = available - usage.total()
         for work in sorted(ready, key=lambda work: counts[work.workload, work.team]):
             size, share = work.workload.size, usage.total() / len({*usage, work.team})
             # In the last two cases, `_evict` makes room if the work really needs it.
@@ -221,19 +244,24 @@ class MemoryBudget:
     def _usage(self) -> Counter[Hashable]:
         usage = Counter[Hashable]()
         for work in self._running:
-            usage[work.team] += max(work.workload.size, work.pid and self._measure(work.pid))
+            usage[work.team] += max(work.workload.size, self._sizes.get(work.pid, 0))
         return usage
 
     def _available(self) -> float:
         """Return the bytes for transient work, beside the node's own process and a snapshot."""
         return self.size * USABLE - self._measure("self") - sum(self.held().values())
 
-    def _evict(self) -> None:
-        """Kill workers until the rest fit: idle ones, then the largest of the largest team."""
+    def _evict(self) -> float:
+        """Kill workers until the rest fit: idle ones, then the largest of the largest team.
+
+        Return the bytes that are still free.
+        """
+        workers = self.workers.copy()
+        measured = {pid: self._measure(pid) for pid in workers}
+        available = self._available() - sum(map(self._measure, self.helpers - {*workers}))
         with self._lock:
-            workers = self.workers.copy()
-            sizes = {pid: self._measure(pid) for pid in workers}
-            while sizes and sum(sizes.values()) > self._available():
+            self._sizes = sizes = {pid: measured[pid] for pid in workers if pid in self.workers}
+            while sizes and sum(sizes.values()) > available:
                 usage, busy = self._usage(), {work.pid: work for work in self._running}
                 _, _, pid = max(
                     (usage[busy[pid].team] if pid in busy else float("inf"), size, pid)
@@ -244,6 +272,7 @@ class MemoryBudget:
                 del sizes[pid]
                 self.workers.pop(pid, None)
                 workers[pid]()
+            return available - sum(sizes.values())
 
     def _limit(self) -> Limit:
         size, hint = self.size // MIB * MIB, "try again in a moment, or process less data"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
@@ -31,6 +33,8 @@ COLUMNS: Final = {"job_versions": "*, rowid"}
 
 The `profile_clocks` query needs this one.
 """
+_CREATING_VIEWS: Final = threading.Semaphore(max(1, (os.cpu_count() or 1) - 1))
+"""Leaves a processor for the scheduler when a team sends many requests at once."""
 
 
 class Readable(Protocol):
@@ -77,12 +81,12 @@ class VisibleHistory:
     def __init__(self, history: Readable, sight: Visibility):
         self._full_history = history
         rows = {name: sight.rows(name) for name in FILTERED_TABLES}
-        self._views = [
+        self._views = ";".join(
             # trusted SQL
             f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608
             f"FROM h.main.{name} WHERE {condition}"
             for name, condition in (rows | HIDDEN_TABLE_CONDITIONS).items()
-        ]
+        )
 
     @property
     def watermark(self) -> int:
@@ -111,8 +115,8 @@ class VisibleHistory:
     def cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Provide a database cursor on which tables have only the rows the caller may see."""
         with self._full_history.cursor() as cursor:
-            for view in self._views:
-                cursor.execute(view)
+            with _CREATING_VIEWS:
+                cursor.execute(self._views)
             yield cursor
 
 

@@ -24,8 +24,12 @@ def cgroup_memory(
 
 
 def machine_memory() -> int:
-    """Return the machine's physical memory in bytes."""
-    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    """Return the machine's physical memory in bytes, and on Linux also its swap space."""
+    size = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    with suppress(OSError):
+        devices = Path("/proc/swaps").read_bytes().splitlines()[1:]
+        size += sum(int(device.split()[-3]) << 10 for device in devices)
+    return size
 
 
 def process_memory(pid: int | str) -> int:

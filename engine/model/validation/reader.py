@@ -261,7 +261,7 @@ def _encodable(text: str) -> bool:
 
 def shown(value: object) -> str:
     """Quote a value for an error message, truncated to 60 characters."""
-    text = repr(value)
+    text = repr(value[:1_000] if isinstance(value, str) else value)
     return text if len(text) <= 60 else text[:57] + "..."
 
 

@@ -22,9 +22,9 @@ def budget_of(processes, **held):
     ("node", "held", "refused"),
     [
         (750, {"a": 550}, ""),
-        (850, {"a": 620, "b": 30}, "a"),
-        (850, {"a": 325, "b": 325}, "ab"),
-        (1500, {"a": 400, "b": 30}, "abc"),
+        (900, {"a": 620, "b": 30}, "a"),
+        (900, {"a": 325, "b": 325}, "ab"),
+        (1600, {"a": 400, "b": 30}, "abc"),
     ],
 )
 def test_the_teams_that_hold_the_most_are_refused_first(node, held, refused):
@@ -35,7 +35,7 @@ def test_the_teams_that_hold_the_most_are_refused_first(node, held, refused):
 
 
 def test_a_refusal_names_the_limit_that_was_reached():
-    budget = budget_of({"self": 1700})
+    budget = budget_of({"self": 1800})
     for workload, team, reason in (
         (QUERY, "b", "2 running queries"),
         (EXPORT, "a", "2 streamed exports"),
@@ -60,7 +60,7 @@ def test_small_exports_of_many_teams_run_beside_a_query():
 
 @pytest.mark.parametrize("workload", [REPORT_JOB, LOG_READER])
 async def test_a_team_that_fills_the_queue_does_not_hold_up_another(workload):
-    budget = budget_of({"self": 1700})
+    budget = budget_of({"self": 1800})
     with ExitStack() as stack:
         with pytest.raises(LimitExceeded):
             [stack.enter_context(budget.reserve("a", workload, 0)) for _ in range(100)]
@@ -94,6 +94,31 @@ def test_idle_workers_are_killed_first_and_then_those_of_the_largest_team():
         for pid, team in enumerate("aab", 1):
             reservation = stack.enter_context(budget.reserve(team, EXPORT, 0))
             stack.enter_context(budget.watch(reservation, pid))
-        processes["self"] = 600
+        processes["self"] = 700
         wait_for(lambda: len(killed) == 2)
     assert killed == [4, 2]
+
+
+def test_a_lone_team_can_use_nearly_all_of_a_large_node():
+    budget = budget_of({"self": 15_500}, a=15_000)  # a snapshot needs a second copy
+    budget.setting = 32_768 * MIB
+    assert not budget.refusal("a", 2 * MIB)
+
+
+def test_a_lone_export_is_only_killed_when_the_node_is_nearly_full():
+    budget, killed = budget_of({"self": 1400, 1: 520, 2: 100}), []
+    budget.workers = {1: partial(killed.append, 1)}
+    budget._evict()
+    assert not killed
+    budget.helpers.add(2)
+    budget._evict()
+    assert killed == [1]
+
+
+def test_nothing_is_measured_under_the_lock():
+    locked = []
+    budget = MemoryBudget(2048 * MIB, lambda _: locked.append(budget._lock.locked()) or 0)
+    budget.workers = {1: pytest.fail}
+    with budget.reserve("a", EXPORT, 0):
+        assert not budget.refusal("a", 2 * MIB)
+    assert set(locked) == {False}
