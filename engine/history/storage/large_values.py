@@ -60,6 +60,21 @@ def configure_merges(db: duckdb.DuckDBPyConnection) -> None:
     db.execute(f"SET GLOBAL max_vacuum_tasks = {tasks}")
 
 
+def batch_end(db: duckdb.DuckDBPyConnection, after: int, upto: int) -> int:
+    """Return the log entry at which the large values after `after` fill two batches, or `upto`."""
+    for table in VALUE_TABLES:
+        if has_large_values(db, table):
+            size = " + ".join(f"coalesce(strlen({name}::TEXT), 0)" for name in table.names)
+            [(upto,)] = db.execute(
+                f"SELECT coalesce(min(raft_index), $upto) FROM (SELECT raft_index FROM "  # noqa: S608  # trusted names
+                f"(SELECT raft_index, sum({size}) AS size FROM {table.name} "
+                "WHERE raft_index > $after AND raft_index <= $upto GROUP BY raft_index) "
+                f"QUALIFY sum(size) OVER (ORDER BY raft_index) > {2 * BATCH_BYTES})",
+                {"after": after, "upto": upto},
+            ).fetchall()
+    return upto
+
+
 def discard_early_rows(db: duckdb.DuckDBPyConnection, watermark: int) -> None:
     """Delete the rows of an interrupted write, which is going to be repeated."""
     marked = "SELECT max(idx) FROM derived WHERE name = ?"

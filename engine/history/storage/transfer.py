@@ -11,6 +11,7 @@ import duckdb
 import orjson
 
 from engine.core.errors import CorruptData
+from engine.history.storage.large_values import batch_end
 from engine.history.storage.schema import (
     ATTEMPT_REPORTS,
     ATTEMPTS,
@@ -71,8 +72,8 @@ def pack(
 ) -> bytes:
     """Pack the history rows after log entry `after` as a header and an Arrow stream per table.
 
-    The range ends at `upto`, or at the entry that reaches `rows_max` rows; the header records
-    which. `schema` is the receiver's schema version.
+    The range ends at `upto`, or at the entry that reaches `rows_max` rows or too many bytes; the
+    header records which. `schema` is the receiver's schema version.
 
     Raises:
         CorruptData: `upto` is above `watermark`, so this node does not have those rows yet.
@@ -84,7 +85,7 @@ def pack(
             f"history rows up to log entry {upto} were requested, but this node has them "
             f"only up to {watermark}"
         )
-    upto = _range_end(cursor, after, upto, rows_max)
+    upto = batch_end(cursor, after, _range_end(cursor, after, upto, rows_max))
     streams = []
     tables = _tables_of(schema)
     for table in tables:

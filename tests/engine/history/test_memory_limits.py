@@ -12,8 +12,10 @@ from engine.history.export.files import ExportedTable
 from engine.history.queries.run_contexts import inputs_of
 from engine.history.retention.cold_archive import write_day
 from engine.history.storage import memory_limits
+from engine.history.storage.compaction import compact
 from engine.history.storage.memory_limits import HISTORY_MB, QUERY_MB, memory_limit
 from engine.history.storage.schema import RUN_CONTEXTS
+from engine.history.storage.transfer import packed_range_end
 from engine.history.store import History
 from engine.model.runs.context import RunContext
 from tests.engine.history.events import committed, ended
@@ -88,8 +90,10 @@ def test_runs_with_more_values_than_fit_in_memory_end_in_a_row(small_history, en
     for index in range(1, entries + 1):
         history.project(large_runs_end(index, 80 // entries))
         assert history.wait_for(index, 60), history.write_error
+    compact(history)
     history.stop()
     history.start()
+    assert entries == 1 or packed_range_end(history.export_range(0, entries)) == 9
     assert len(inputs_of(history, "exe_1_0")["file"]) == 4_000_000
     table = ExportedTable(history.export_dir, RUN_CONTEXTS)
     with history.cursor() as db:
