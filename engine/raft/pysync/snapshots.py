@@ -8,7 +8,7 @@ This fixes the following defects in PySyncObj:
 - R8: the library clears the journal unless it begins exactly where the snapshot ends, and the child
   renames the file before the parent trims. Here the parent renames, and the entries after the
   snapshot are retained wherever the journal begins.
-- A child that outlives its parent writes to its own temporary file and never renames it.
+- A child that outlives its parent exits, because the restarted node needs its memory.
 - The child closes inherited descriptors, so the port is free if the parent restarts immediately.
 - R19: a snapshot that was being written while a newer one was received must not replace it, because
   the journal already begins after the older one.
@@ -59,10 +59,18 @@ def write(path: Path, prev: Entry, last: Entry, state: Iterable[bytes]) -> None:
         with gzip.GzipFile(fileobj=raw, mode="wb", compresslevel=1, filename="", mtime=0) as file:
             file.write(_MAGIC + _SIZE.pack(len(header)) + header)
             for piece in state:
-                for start in range(0, len(piece), PIECE_BYTES):  # zlib buffers a call's output
-                    file.write(piece[start : start + PIECE_BYTES])
+                file.write(piece)
         raw.flush()
         disk.flush(raw.fileno())
+
+
+def _pieces_while_parent_lives(state: Iterable[bytes], parent: int) -> Iterator[bytes]:
+    """Split a state, because zlib buffers a call's output, and fail once the node has exited."""
+    for line in state:
+        for start in range(0, len(line), PIECE_BYTES):
+            if os.getppid() != parent:
+                raise ProcessLookupError
+            yield line[start : start + PIECE_BYTES]
 
 
 @contextmanager
@@ -144,13 +152,14 @@ class SnapshotStore:
             write(self._temporary, prev, last, take())
             self._outcome = 0
             return
+        parent = os.getpid()
         try:
             pid = os.fork()
         except OSError as error:  # not enough memory to fork
             self._outcome = error.errno
             return
         if pid == 0:
-            self._run_child(take, prev, last)
+            self._run_child(lambda: _pieces_while_parent_lives(take(), parent), prev, last)
         self._child = pid
 
     def _run_child(self, take: Callable[[], Iterable[bytes]], prev: Entry, last: Entry) -> None:

@@ -26,6 +26,7 @@ from tests.engine.raft.pysync.group import (
     stop,
     until,
 )
+from tests.kit.cluster import wait_for
 
 PREV, LAST = (b"\x00a", 8, 2), (b"\x00b", 9, 2)
 
@@ -322,3 +323,12 @@ def test_snapshot_write_error_is_reported_and_retried(
     until(lambda: not member.node.status().snapshot_fault, "the fault is over")
     assert not member.fatal
     stop([member])
+
+
+def test_the_writer_of_a_snapshot_stops_when_its_node_has_exited(tmp_path, monkeypatch):
+    monkeypatch.setattr("os.getppid", lambda: 0)
+    store = SnapshotStore(tmp_path / "own")
+    store.serialize(((None, lambda: [b"state"]), (b"", 2, 1), (b"", 1, 1)), 1)
+    wait_for(lambda: store.checkSerializing() and not store._child)
+    assert store.error
+    assert not store.path.exists()
