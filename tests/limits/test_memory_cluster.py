@@ -130,8 +130,6 @@ def test_one_team_fills_every_queue(capped, size):
     print(f"cancelling {len(runs)} runs")
     for run in runs:  # only an open run can be cancelled, so none was dropped
         response = teams.send(f"executions/{run['id']}/cancel")
-        if not response.is_success and "failed to pin block" in cap.node.log():
-            pytest.xfail("the history cannot checkpoint this many large values in a row")
         assert response.is_success, response.text
     count = {"sql": "SELECT count(*) FROM executions WHERE status = 'cancelled'"}
     wait_for(lambda: teams.ok("sql", count)["rows"] == [[len(runs)]], what="the history has them")

@@ -14,7 +14,7 @@ from engine.history.retention.cold_archive import write_day
 from engine.history.storage import memory_limits
 from engine.history.storage.compaction import compact
 from engine.history.storage.memory_limits import HISTORY_MB, QUERY_MB, memory_limit
-from engine.history.storage.schema import RUN_CONTEXTS
+from engine.history.storage.schema import RUN_CONTEXTS, STORED
 from engine.history.storage.transfer import packed_range_end
 from engine.history.store import History
 from engine.model.runs.context import RunContext
@@ -118,4 +118,4 @@ def test_an_interrupted_write_of_large_values_leaves_no_duplicates(small_history
     assert history.wait_for(1, 60)
     with history.cursor() as db:
         assert db.execute("SELECT count(*) FROM run_contexts").fetchall() == [(6,)]
-    assert history.rows == 12
+        assert history.rows == sum(len(db.table(table.name)) for table in STORED)
