@@ -12,6 +12,7 @@ from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.job import EarlierRelease, Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
@@ -42,7 +43,23 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
     if change and change.sealed:
         change, texts = opened_change(change, view.sealer(job.id))
     sensitive = tuple(texts[:SEARCHED_MAX])
-    return Request(execution=run, job=job_with_change(job, change), sensitive=sensitive)
+    return Request(
+        execution=run,
+        job=job_with_change(job, change),
+        sensitive=sensitive,
+        gates_others=job.spec.as_cron and _gates_others(view, run, job),
+    )
+
+
+def _gates_others(view: View, run: Execution, job: Job) -> bool:
+    """Return whether a command may have a guard, and a step, job or trigger awaits its success."""
+    if not (job.spec.target and "&&" in job.spec.target.options.get("run", "")):
+        return False
+    return bool(run.part or view.waited_for_by(job.id)) or any(
+        matches_event_type(JOB_SUCCEEDED, trigger.body.get("event_types", ()))
+        for trigger in view.resources("trigger")
+        if trigger.namespace == job.namespace
+    )
 
 
 def protected_result(view: View, request: Request, result: AttemptResult) -> AttemptResult:

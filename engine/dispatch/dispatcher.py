@@ -52,6 +52,7 @@ class Request(Record, frozen=True, kw_only=True):
         is_sampled: whether the trace is sampled, which is passed on to the target.
         checks_response: whether a success condition or a plugin needs the whole response.
         discards_output: whether the response is captured only for that check.
+        gates_others: for a command with guards, whether its success lets other work start.
     """
 
     execution: Execution
@@ -67,6 +68,7 @@ class Request(Record, frozen=True, kw_only=True):
     is_sampled: bool = True
     checks_response: bool = False
     discards_output: bool = False
+    gates_others: bool = False
 
     @property
     def stores_output(self) -> bool:

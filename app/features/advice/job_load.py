@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from fnmatch import fnmatchcase
 
 from app.features.advice.plan_schemas import Measure
 from engine.dispatch.target_names import job_server_name
 from engine.history.queries.job_patterns import RunSpan
-from engine.model.events.event import CLUSTER_EVENT_PREFIX
+from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import evaluate
 from engine.model.jobs.job import Job
@@ -42,14 +41,13 @@ def with_steps(job: Job) -> Iterator[Job]:
 
 def starts_others(view: View, job: Job) -> bool:
     """Return whether a trigger may start another job when this one succeeds."""
-    kind = CLUSTER_EVENT_PREFIX + "job.succeeded"
-    event = {"type": kind, "data": {"job": job.name, "job_id": job.id, "namespace": job.namespace}}
+    data = {"job": job.name, "job_id": job.id, "namespace": job.namespace}
+    event = {"type": JOB_SUCCEEDED, "data": data}
     filters = [
         trigger.body.get("filter") or "true"
         for trigger in view.resources("trigger")
         if trigger.namespace == job.namespace and trigger.body.get("enabled", True)
-        for pattern in trigger.body.get("event_types", ())
-        if pattern.startswith(CLUSTER_EVENT_PREFIX) and fnmatchcase(kind, pattern)
+        if matches_event_type(JOB_SUCCEEDED, trigger.body.get("event_types", ()))
     ]
     try:
         return any(evaluate(text, {"event": event}) for text in filters)

@@ -103,7 +103,7 @@ def result_of_run(
     if spec.as_cron and spec.target and order.options["run"] != spec.target.options["run"]:
         command = command.model_copy(update={"run": spec.target.options["run"]})
         if ran.exit_status == GUARD_STATUS:
-            ran = structs.replace(ran, exit_status=1 if ran.written else 0)
+            ran = structs.replace(ran, exit_status=1 if ran.written or request.gates_others else 0)
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS

@@ -97,6 +97,32 @@ class LineWhoseGuardIsRetried(Setup):
         (self.folder / "loaded").unlink()
 
 
+class LineWhoseGuardHoldsADependent(Setup):
+    since = "0.1.2"
+    namespace = "gated"
+
+    def add_follower(self, job):
+        follower = {"name": "next", "namespace": self.namespace, "schedule": "0 4 29 2 *"}
+        follower["webhook"] = {"url": "http://127.0.0.1:9/"}
+        self.call("POST", "jobs", follower | {"dependencies": {"depends_on": [job]}})
+
+    def use(self):
+        job = import_line(self, self.namespace, "test -e /absent && /bin/true")
+        self.add_follower(job)
+        with worker(self, self.namespace):
+            self.start(job)
+            self.wait_for(lambda: [run for run in runs_of(self, job) if run["completed_at"]])
+        assert [run["status"] for run in runs_of(self, job)] == ["failed"]
+
+
+class LineWhoseGuardHoldsATrigger(LineWhoseGuardHoldsADependent):
+    namespace = "chained"
+
+    def add_follower(self, job):
+        trigger = {"name": "next", "namespace": self.namespace, "job": job.partition("/")[2]}
+        self.call("POST", "triggers", trigger | {"event_types": ["chronos.job.succeeded"]})
+
+
 class LineThatGitHeals(Setup):
     """An imported job has moved to Git, and a script disables it."""
 
