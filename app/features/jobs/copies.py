@@ -32,8 +32,9 @@ def describe_copy(copy: types.BackupCopy, time: str | None) -> str:
 def unverified_warning(copies: types.BackupCopies) -> str:
     """Return a warning if the newest copy is not verified, or else ""."""
     verified, newest = copies["verified"], copies["unverified"]
+    reason = f" The log of run {newest['execution_id']} says why." if newest else ""
     if not (verified and newest):
-        return "" if verified else "No run in the history has verified its copy."
+        return "" if verified else f"No run in the history has verified its copy.{reason}"
     if newest["location"] == verified["location"]:
-        return "A newer copy that is not verified has replaced this one."
-    return f"A newer copy is not verified: {newest['location']}"
+        return f"A newer copy that is not verified has replaced this one.{reason}"
+    return f"A newer copy is not verified: {newest['location']}.{reason}"

@@ -86,8 +86,27 @@ job:
           mirror_files=${BASH_REMATCH[1]} mirror_bytes=${BASH_REMATCH[2]}
         }
 
+        is_mirror_empty() {
+          local names
+          names=$(rclone lsf --retries=1 --exclude=/lost+found/ -- "$DESTINATION" 2>/dev/null) || (($? == 3)) || return
+          [ -z "$names" ]
+        }
+
+        # rclone has no exit status for files that were deleted meanwhile, so its errors are read.
+        allow_deleted_files() {
+          local log errors
+          if log=$("$@" 2>&1 | tee >(cat >&2)); then return; fi
+          errors=$(grep ' ERROR : ' <<<"$log" | grep -v ' ERROR : Attempt ') || true
+          if [ -n "$errors" ] && ! grep -vE "(l?stat|open) $(sed 's/[^[:alnum:]/]/./g' <<<"${PWD%/}")/.*: no such file or directory$" <<<"$errors" >/dev/null; then
+            warn_about "Files were deleted during the backup" "$errors"
+          else
+            return 1
+          fi
+        }
+
         transfer() {
-          mirror copy --stats-log-level=NOTICE --stats-one-line ${replaced:+--suffix="$replaced"} || is_complete=false
+          allow_deleted_files mirror copy --stats-log-level=NOTICE --stats-one-line \
+            ${replaced:+--suffix="$replaced"} || is_complete=false
         }
 
         # rclone has compared the checksum of each file that it transferred. It fails if it finds differences.
@@ -98,7 +117,10 @@ job:
           echo "$paths"
         }
 
-        delete_extra_files() { mirror sync --ignore-existing --exclude-from=<(linked_contents); }
+        # A sync also copies new files, and would delete nothing afterwards if one of them vanished.
+        delete_extra_files() {
+          allow_deleted_files mirror sync --ignore-existing --delete-before --exclude-from=<(linked_contents)
+        }
 
         restore_command() {
           echo "(rmdir restored 2>/dev/null; mkdir restored) && $(quoted rclone copy ${CONFIG_FILE:+--config "$CONFIG_FILE"} "$DESTINATION") :local,links:restored"

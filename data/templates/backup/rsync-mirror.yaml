@@ -89,6 +89,14 @@ job:
 
         clear_leftovers() { partial_directory absent || true; }
 
+        # A destination that accepts only uploads cannot be listed, so it never counts as empty.
+        is_mirror_empty() {
+          local names
+          names=$(rsync --list-only --exclude=/lost+found -- "$DESTINATION/" 2>/dev/null) ||
+            (($? == 23)) || return
+          (($(wc -l <<<"$names") == 1))
+        }
+
         measure_mirror() {
           mirror_files=$(mirror --dry-run --delete --itemize-changes |
             awk -v files="$files" '/^\*deleting .*[^\/]$/ { files++ } /^.[fL]\+/ { files-- } END { print files }') || true

@@ -49,6 +49,8 @@ verify_step() {
   if ${RESTORE_CHECK:-true}; then
     # In a condition, the shell would ignore every failure but the last.
     set +e; (set -e; verify_copy); status=$?; set -e
+  else
+    echo "The copy is not verified, because restore_check is off."
   fi
   ((status == 0)) || fail "The copy could not be verified, so nothing was deleted." \
     "It is kept as $copy.${verify_advice:+ $verify_advice}"

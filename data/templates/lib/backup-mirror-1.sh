@@ -1,9 +1,19 @@
 
 # Maintains one copy at DESTINATION. A template defines `transfer`, `differences`,
-# `delete_extra_files`, and `measure_mirror`, which sets `mirror_files` and `mirror_bytes`.
+# `delete_extra_files`, `is_mirror_empty`, and `measure_mirror`, which sets `mirror_files` and
+# `mirror_bytes`.
 copy=${DESTINATION:?}
 mirror_files=0 mirror_bytes=0
 if [[ $copy == /* ]]; then require_mounted "$copy"; fi
+
+# The mounts of another machine cannot be seen, but the last copy vanishes with its disk.
+require_earlier_copy() {
+  if ((MIN_SIZE_PERCENT > 0)) && is_mirror_empty; then
+    local problem="The last copy is missing from $copy. Check that its file system is mounted."
+    # Without deletion, the receiver may be meant to take the files away.
+    if $DELETE; then fail "$problem $accept_advice"; else warn "$problem"; fi
+  fi
+}
 
 make_copy() {
   measure_source
@@ -13,6 +23,7 @@ make_copy() {
   last_size=$(read_note "size of $SOURCE at $copy")
   if [ -n "$last_size" ]; then
     read -r mirror_files mirror_bytes <<<"$last_size"
+    if [[ $copy != /* ]] && ((mirror_files > 0)); then require_earlier_copy; fi
   elif $DELETE; then
     measure_mirror
   fi

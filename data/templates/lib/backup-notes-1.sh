@@ -4,7 +4,10 @@ notes=${TMPDIR:-/var/tmp}/chronos-backup-$EUID
 has_notes() { mkdir -m 700 "$notes" 2>/dev/null || [[ -O $notes && ! -L $notes ]]; }
 note_file() { echo "$notes/$job_hash-$(cksum <<<"$1" | cut -d' ' -f1)"; }
 read_note() { has_notes && cat "$(note_file "$1")" 2>/dev/null || true; }
-write_note() { has_notes && echo "$2" >"$(note_file "$1")" || true; }
+write_note() {
+  has_notes && echo "$2" >"$(note_file "$1")" ||
+    warn "$notes cannot be written, so the next run cannot compare the $1. Set TMPDIR in the job."
+}
 
 # Without its share, a path leads to the disk beneath, where a copy would be hidden later.
 require_mounted() {

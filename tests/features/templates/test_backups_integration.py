@@ -9,6 +9,7 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from itertools import count, takewhile
 from pathlib import Path
 
 import psutil
@@ -293,9 +294,41 @@ def test_a_full_and_then_unmounted_destination(job, subject):
         job.backs_up()
     finally:
         subprocess.run(["umount", "--lazy", subject.destination], check=True)
-    if not isinstance(subject, Rclone):  # whose destination is a remote
-        job.run("failed")
-        assert os.listdir(subject.destination) == []
+    job.run("failed")
+    assert os.listdir(subject.destination) == []
+
+
+@only(Rsync)
+@pytest.mark.parametrize("is_mount_point", [True, False])
+def test_a_remote_mirror_that_has_vanished(job, subject, is_mount_point):
+    (ssh := subject.root / "ssh").write_text('#!/bin/sh\nshift 3; exec "$@"\n')
+    ssh.chmod(0o755)
+    job.change(destination=f"store:{subject.destination}").run()
+    job.run()
+    shutil.rmtree(subject.destination)
+    if is_mount_point:
+        subject.destination.mkdir()
+    job.fails("is mounted")
+    assert not [*subject.destination.glob("*")]
+    assert job.run(accept_change=True).is_verified
+
+
+@only(Rsync, Rclone)
+def test_files_that_vanish_while_they_are_mirrored(job, subject):
+    before, done = subject.items(), threading.Event()
+    (old := subject.destination / "old").write_text("")
+
+    def create_and_delete():
+        for number in takewhile(lambda _: not done.wait(0.0005), count()):
+            (subject.source / f"temporary-{number + 20}").touch()
+            (subject.source / f"temporary-{number}").unlink(missing_ok=True)
+
+    with ThreadPoolExecutor() as pool, ExitStack() as stack:
+        stack.callback(pool.submit(create_and_delete).result)
+        stack.callback(done.set)
+        run = job.run()
+    assert before.items() <= job.restore(run).items()
+    assert not old.exists()
 
 
 @every_template
