@@ -267,9 +267,10 @@ def upgrade(
 
 
 def _upgrade_lines(data: types.TemplateUpgrade, dry_run: bool) -> Iterable[str]:
-    verb = "would be upgraded" if dry_run else "was upgraded"
-    span = f"from {data['from_version']} to {data['to_version']}"
-    yield f"{reference(data['job'])} {verb} {span} of {data['template']}"
+    verb = "would be" if dry_run else "was"
+    old, new = data["from_version"], data["to_version"]
+    change = f"edited with {new}" if old == new else f"upgraded from {old} to {new}"
+    yield f"{reference(data['job'])} {verb} {change} of {data['template']}"
     for news in data["news"]:
         if news["changes"]:
             yield f"  {news['version']}: {news['changes']}"

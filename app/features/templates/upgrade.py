@@ -139,6 +139,7 @@ def plan_upgrade(
     *,
     unset: Sequence[str] = (),
     adopt_edits: bool = False,
+    may_move_secrets: bool = False,
 ) -> UpgradePlan:
     """Plan the upgrade of a job to the version `new` of its template.
 
@@ -151,6 +152,7 @@ def plan_upgrade(
         defaults: the defaults that the write service applies to omitted job fields.
         unset: the variables that return to their defaults.
         adopt_edits: whether a manual edit of a variable's field counts as the variable's value.
+        may_move_secrets: whether the caller may send a stored secret to another server.
 
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
@@ -195,7 +197,8 @@ def plan_upgrade(
             _put(merged, name, winner.get(name, ABSENT))
         if "conflict" not in outcomes:  # until then, the user needs to see both targets
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
-    _check_secrets_stay(new, after, explicit, mine, merged)
+    if not may_move_secrets:
+        _check_secrets_stay(new, after, explicit, mine, merged)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))

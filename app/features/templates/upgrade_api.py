@@ -34,6 +34,8 @@ from app.features.templates.upgrade import (
 )
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
+from engine.guard.caller import access_of
+from engine.guard.need import Need
 from engine.model.jobs.job import Job as StoredJob
 from engine.model.templates.template import Template, version_order
 from engine.model.templates.template_document import (
@@ -88,6 +90,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         raise invalid("unset", "is not a list of variables", "name only those without a new value")
     instance = _instance(services, job)
     new = _target_version(instance, body.get("version") or "")
+    actor = actor_of(request)
     plan = plan_upgrade(
         instance,
         new,
@@ -96,9 +99,11 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         services.gate.jobs.defaults,
         unset=unset,
         adopt_edits=adopt_edits,
+        # Such a caller can also take the secret from a backup of the cluster.
+        may_move_secrets=access_of(actor).permits(Need("admin:cluster"), actor),
     )
     if dry_run:
-        would = await _preview_upgrade(services, plan, job, actor_of(request))
+        would = await _preview_upgrade(services, plan, job, actor)
         return answer(_plan_document(services, instance, plan, would))
     _refuse_unfinished(plan)
     if plan.new.version == plan.old.version and not (values or unset):
