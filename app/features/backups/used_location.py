@@ -10,6 +10,7 @@ from msgspec import structs
 from app.config.environment import machine_name
 from app.features.backups.locations import device_of
 from app.features.backups.messages import StorageLocation
+from engine.core.ids import Instant
 from engine.model.backup_progress import BackupProgress, UsedLocation
 from engine.model.resource import Resource
 
@@ -27,8 +28,21 @@ def describe_location(
     return UsedLocation(url=url, writers=(node, machine_name()), mount_point=mount)
 
 
+def last_change_us(location: StorageLocation) -> Instant:
+    """Return when an entry of a directory was last added or removed, or 0 if it is missing."""
+    try:
+        return 0 if location.is_bucket else os.stat(location.path).st_mtime_ns // 1000
+    except OSError:
+        return 0
+
+
 def may_be_empty(
-    backup: Resource, progress: BackupProgress, found: UsedLocation, *, may_be_per_node: bool
+    backup: Resource,
+    progress: BackupProgress,
+    found: UsedLocation,
+    *,
+    may_be_per_node: bool,
+    changed_us: Instant = 0,
 ) -> bool:
     """Return whether a backup may begin in a location that has none of its files.
 
@@ -44,8 +58,10 @@ def may_be_empty(
     if used.url != found.url or is_blank_disk:
         return True
     is_unmounted = used.mount_point and not found.mount_point
+    is_emptied = changed_us > progress.through_us  # a directory that a mount hid would be older
     is_new_machine = set(found.writers).isdisjoint(used.writers)
-    return may_be_per_node and is_new_machine and not (is_unmounted or progress.fault)
+    is_expected = is_emptied or (may_be_per_node and is_new_machine)
+    return is_expected and not (is_unmounted or progress.fault)
 
 
 def with_earlier_writers(found: UsedLocation, progress: BackupProgress) -> UsedLocation:

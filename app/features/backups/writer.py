@@ -39,7 +39,12 @@ from app.features.backups.pieces import (
     chains_of,
     pack_entries,
 )
-from app.features.backups.used_location import describe_location, may_be_empty, with_earlier_writers
+from app.features.backups.used_location import (
+    describe_location,
+    last_change_us,
+    may_be_empty,
+    with_earlier_writers,
+)
 from app.features.plugins.catalog import modules_of
 from app.features.plugins.files import ModuleFiles
 from app.node.resource_tasks import ResourceTasks
@@ -260,9 +265,10 @@ class BackupWriter:
         found = await asyncio.to_thread(
             describe_location, location, url, self._node, self._data_dir
         )
+        changed_us = await asyncio.to_thread(last_change_us, location)
         # A bucket that responds is the real one, even if a lifecycle rule has emptied it.
         is_new = location.is_bucket or may_be_empty(
-            backup, archived, found, may_be_per_node=len(cluster.voters) > 1
+            backup, archived, found, may_be_per_node=len(cluster.voters) > 1, changed_us=changed_us
         )
         task = TransferTask(place=location, claimant=claimant, may_be_empty=is_new)
         await asyncio.to_thread(_recreate_directory, folder)

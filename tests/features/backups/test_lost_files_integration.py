@@ -59,7 +59,14 @@ async def test_a_backup_fails_until_its_share_is_mounted_again(node, share, tmp_
     assert (await check_recovery(restarted, share))["checked_at"] > before["checked_at"]
 
 
-async def test_an_emptied_location_is_used_after_a_take_over(node, share):
+async def test_a_directory_whose_files_were_moved_away_is_filled_again(node, share, tmp_path):
+    (tmp_path / "tape").mkdir()
+    for path in share.iterdir():
+        shutil.move(path, tmp_path / "tape")
+    await check_recovery(node, share)
+
+
+async def test_a_deleted_location_is_used_after_a_take_over(node, share):
     shutil.rmtree(share)
     assert (await node.look())["error"].endswith("take-over night")
     assert (await node.client.post("/api/v1/backups/night/-/take-over", json={})).is_success
