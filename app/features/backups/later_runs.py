@@ -17,13 +17,14 @@ from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.storage.transfer import unpack
 from engine.model.jobs.job import Job, MissedRunPolicy
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.reason import Reason
 from engine.raft.replica import Replica
 from engine.scheduler.planner import skip_through
 from engine.state.messages import Command, Committed
 from engine.state.messages.backfills import CancelBackfill
-from engine.state.messages.backups import LATER_RUN_REASONS, SkipLaterRuns
+from engine.state.messages.backups import LATER_RUN_REASONS, RepairedWork, SkipLaterRuns
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.redrives import CancelRedrive
 from engine.state.messages.repairs import CancelRepair
@@ -43,11 +44,15 @@ class LaterRun(NamedTuple):
     job_name: str
     trigger: str
     status: str
+    work_key: str | None
     scheduled_time: Instant
 
     @classmethod
     def of(cls, run: Execution, job: Job, status: Status) -> LaterRun:
-        return cls(run.id, job.id, job.namespace, job.name, run.trigger, status, run.scheduled_us)
+        work = run.full_context.work if run.is_repeat else None
+        return cls(
+            run.id, job.id, job.namespace, job.name, run.trigger, status, work, run.scheduled_us
+        )
 
 
 class LaterRuns:
@@ -59,6 +64,7 @@ class LaterRuns:
         self._fire_times: defaultdict[JobId, array[int]] = defaultdict(lambda: array("q"))
         self._successes: defaultdict[JobId, array[int]] = defaultdict(lambda: array("q"))
         self._repeated_jobs: set[JobId] = set()
+        self._repaired: dict[str, RepairedWork] = {}
         self._ids: list[tuple[ExecutionId, bool]] = []
         """The runs that may be open, or waiting as a batch of events, in the restored state."""
 
@@ -74,6 +80,9 @@ class LaterRuns:
                 has_succeeded = run.status == Status.SUCCESS
                 if is_repeat := run.trigger in (Trigger.BACKFILL, Trigger.REPLAY):
                     self._repeated_jobs.add(run.job_id)
+                    if has_succeeded and run.scheduled_time <= self._restored.now_us:
+                        work = run.work_key or fire_time_key(run.job_id, run.scheduled_time)
+                        self._repaired[work] = RepairedWork(run.job_id, work, run.scheduled_time)
                 if is_repeat or run.trigger == Trigger.SCHEDULE:
                     self._fire_times[run.job_id].append(run.scheduled_time)
                     if has_succeeded:
@@ -111,17 +120,24 @@ class LaterRuns:
                     ran.setdefault(job.id, []).append((first, last + 1))
                 skips.append(skip._replace(next_us=next_us))
         if self._counts:
-            yield SkipLaterRuns(runs=self._ids, skips=skips, ran=ran)
-        if not self._repeated_jobs:
-            return
+            repaired = tuple(self._repaired.values())
+            yield SkipLaterRuns(runs=self._ids, skips=skips, ran=ran, repaired=repaired)
         cancellations: list[Command] = [
             *(
                 CancelBackfill(id=backfill.id)
                 for backfill in view.backfills()
                 if backfill.ended_us is None and backfill.job_id in self._repeated_jobs
             ),
-            *(CancelRedrive(id=redrive.id) for redrive in view.redrives() if not redrive.ended_us),
-            *(CancelRepair(id=repair) for repair in view.running_repairs()),
+            *(
+                CancelRedrive(id=redrive.id)
+                for redrive in view.redrives()
+                if not redrive.ended_us and self._repeated_jobs & {job for _, job in redrive.runs}
+            ),
+            *(
+                CancelRepair(id=repair.id)
+                for repair in view.repairs()
+                if not repair.ended_us and self._repeated_jobs & repair.queues.keys()
+            ),
         ]
         for command in cancellations:
             self._report(f"{command.audit_subject} is cancelled, because it could repeat runs")
@@ -166,6 +182,7 @@ class LaterRuns:
     def _from_history(
         self, chain: Chain, piece: Piece, after: int, after_us: Instant
     ) -> Iterator[LaterRun]:
+        import pyarrow as pa
         import pyarrow.compute as pc
 
         with self._storage.local(f"{chain.name}/{piece.name}") as path:
@@ -173,6 +190,8 @@ class LaterRuns:
         if table is not None:
             is_later = pc.field("recorded_at").cast("int64") > after_us
             table = table.filter(is_later & (pc.field("attempts") > 0))
+            if "work_key" not in table.column_names:  # written by release 0.1.3 or earlier
+                table = table.append_column("work_key", pa.nulls(len(table)))
             *texts, times = table.select(LaterRun._fields).columns
             yield from map(LaterRun, *(c.to_pylist() for c in (*texts, times.cast("int64"))))
 

@@ -1,10 +1,11 @@
 -- The next $most events after ($entry, $position) and up to the entry $upto, in log order, excluding imported
--- runs. A field NAME_us in `data` becomes the timestamp NAME. `chain` describes the events that led to the
+-- and restored runs. A field NAME_us in `data` becomes the timestamp NAME. `chain` describes the events that led to the
 -- one that started a run.
 WITH ended AS (
     SELECT * FROM executions
     WHERE raft_index >= $entry AND raft_index <= $upto
         AND (raft_index > $entry OR raft_pos > $position) AND NOT starts_with(node_id, 'import:')
+        AND node_id <> 'restore:backup'
 ),
 chains AS (
     SELECT execution_id, max((event -> 'data' ->> 'chain')::INTEGER) AS chain

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from engine.core.ids import ExecutionId, JobId
+from typing import NamedTuple
+
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.backup_progress import BackupProgress
 from engine.model.runs.reason import Reason
 from engine.state.messages import Command, Event
@@ -47,6 +49,14 @@ class BackupNoted(Event, frozen=True, kw_only=True):
     archived: BackupProgress
 
 
+class RepairedWork(NamedTuple):
+    """Work from before a restore point that succeeded after it."""
+
+    job_id: JobId
+    work: str
+    fire_us: Instant
+
+
 class SkipLaterRuns(Command, frozen=True, kw_only=True):
     """Keep a restored cluster from repeating the runs that followed its restore point.
 
@@ -54,6 +64,7 @@ class SkipLaterRuns(Command, frozen=True, kw_only=True):
         runs: the open runs and event batches to end, and whether each has succeeded.
         skips: the fire times that ran, in order. One after a gap keeps the next fire time.
         ran: the fire times that ran after one that did not.
+        repaired: the earlier work to mark as done.
     """
 
     LEVEL = 6
@@ -63,6 +74,7 @@ class SkipLaterRuns(Command, frozen=True, kw_only=True):
     runs: list[tuple[ExecutionId, bool]]
     skips: list[Skip]
     ran: dict[JobId, list[Span]]
+    repaired: tuple[RepairedWork, ...] = ()
 
 
 class LaterRunsSkipped(Event, frozen=True, kw_only=True):

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec import structs
 
+from engine.core.ids import repair_execution_id
 from engine.core.ranges import merge_spans
 from engine.model.backup_progress import BackupProgress
 from engine.model.resource import BACKUP, key_of
-from engine.model.runs.execution import Status
+from engine.model.runs.context import RunContext, fire_time_key
+from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import Outcome
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backups import (
@@ -22,7 +26,11 @@ from engine.state.messages.events import BatchLeft
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import skipped_fires, stop_now, stopped_for
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.runs import mark_as_done, new_run
 from engine.state.state import State
+
+RESTORED: Final = "restore:backup"
+"""Stands for the node of a run that a restore marks as done. Such a run publishes no event."""
 
 
 @decides(NoteBackup)
@@ -66,6 +74,13 @@ def skip_later_runs(state: State, command: SkipLaterRuns, context: Context) -> D
             yield from stop_now(state, stopped_for(run, code), reason, context)
     for skip in command.skips:
         yield skipped_fires(state.jobs[skip.job_id], skip)
+    for job_id, work, fire_us in command.repaired:
+        if job := state.jobs.get(job_id):
+            cause = Trigger.SCHEDULE if work == fire_time_key(job_id, fire_us) else Trigger.MANUAL
+            values = RunContext(cause=cause, fire_us=fire_us, work=work, is_partial=True)
+            run_id = repair_execution_id(f"{RESTORED}@{state.applied_index}", work)
+            run = new_run(state, job, run_id, values, trigger=Trigger.REPLAY, node=RESTORED)
+            yield from mark_as_done(state, job, run, LATER_RUN_REASONS[True][0])
     yield LaterRunsSkipped(ran=command.ran)
     return Accepted()
 

@@ -1,5 +1,6 @@
 """Tests what a point-in-time restore does with the runs that followed it."""
 
+import asyncio
 import csv
 
 import pytest
@@ -7,6 +8,11 @@ import pytest
 from app.features.backups.messages import StorageLocation
 from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
+from engine.core.clock import SystemClock
+from engine.history.queries.journal import LogPosition, events_after
+from engine.history.queries.work import read_work
+from engine.history.store import History
+from engine.model.runs.execution import AttemptOutcome
 from engine.raft.pysync.snapshots import open_snapshot
 from engine.raft.replica import Replica
 from engine.state.messages.executions import Fire, Skip, StartExecutions, TriggerJob
@@ -76,3 +82,42 @@ async def test_only_work_that_never_ran_is_left(tmp_path, monkeypatch, source, p
     if source != "log":
         max(tmp_path.glob("backup/*/rows-*")).write_bytes(b"damaged")
         assert "warning" in restored("damaged")[1]
+
+
+@pytest.mark.parametrize("source", ["log", "history"])
+async def test_earlier_work_that_was_repaired_later_is_done(tmp_path, monkeypatch, source):
+    monkeypatch.setattr("app.features.backups.writer.INCREMENT_INTERVAL_US", -(10**9))
+    async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
+        store, view = node.door.store, node.door.store.view
+        fields = {"schedule": "@every 1s", "retry_policy": {"max_attempts": 1}}
+        await node.client.post("/api/v1/jobs", json=job("pay", "http://127.0.0.1:9/", **fields))
+        pay = view.job("default/pay")
+        due_us = view.next_us(pay.id)
+        await asyncio.sleep(1.1)
+        fire = Fire(pay.id, pay.generation, due_us, due_us + 10**6)
+        store.apply(StartExecutions(epoch=view.epoch, fires=(fire,)))
+        (scheduled,) = view.open_executions()
+        node.door.finish(scheduled.id, AttemptOutcome.FAILED)
+        for run in ("exe_repaired", "exe_left"):
+            store.apply(TriggerJob(job_id=pay.id, execution_id=run))
+            node.door.begin(run)
+            node.door.finish(run, AttemptOutcome.FAILED)
+        await node.look()
+        at_us, index = view.now_us, view.applied_index
+        for run in (scheduled.id, "exe_repaired"):
+            (await node.client.post(f"/api/v1/executions/{run}/replay")).raise_for_status()
+            (repeat,) = view.open_executions()
+            node.door.begin(repeat.id)
+            node.door.finish(repeat.id)
+        await (node.look() if source == "log" else node.now())
+
+    storage = Storage(StorageLocation(path=str(tmp_path / "backup")), tmp_path)
+    restore(storage, tmp_path / "restored", at_us, report=print)
+    history = History(tmp_path / "restored", node="restored", clock=SystemClock())
+    history.start()
+    try:
+        left = read_work(history, {pay.id: (0, 2 * at_us)}, outstanding=True)
+        assert [work.key for work in left] == ["exe_left"]
+        assert events_after(history, LogPosition(index + 1, -1))[0] == [], "no trigger fires again"
+    finally:
+        history.stop()

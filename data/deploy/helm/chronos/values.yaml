@@ -110,6 +110,7 @@ restore:
   backup: ""               # s3://BUCKET/PREFIX, or a path under one of volumeMounts
   at: ""                   # a point in time of that backup; "" is the latest
   chain: ""                # the chain to restore, if several clusters wrote to that backup
+  repeatRuns: false        # whether the runs that followed `at` may run again
   keySecret: ""            # a Secret with the key `secrets.key`, which backups do not contain
   env: []                  # variables for the restore only, such as AWS_ACCESS_KEY_ID
   snapshot: ""             # the VolumeSnapshot from which you created the volume of pod 0

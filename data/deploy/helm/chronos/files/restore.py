@@ -45,9 +45,8 @@ elif BACKUP:
     if KEY:
         DATA.mkdir(mode=0o700, exist_ok=True)
         shutil.copyfile(KEY, DATA / "secrets.key")
-    chronos(
-        "restore", BACKUP, "--at", os.environ["RESTORE_AT"], "--chain", os.environ["RESTORE_CHAIN"]
-    )
+    options = ["--at", os.environ["RESTORE_AT"], "--chain", os.environ["RESTORE_CHAIN"]]
+    chronos("restore", BACKUP, *options, *os.environ["RESTORE_FLAGS"].split())
 else:
     sys.exit("this volume is empty: delete it, and create it from the snapshot")
 DONE.write_text(RESTORE)

@@ -42,6 +42,7 @@ spec:
             - {name: RESTORE_BACKUP, value: {{ .Values.restore.backup | default "" | quote }}}
             - {name: RESTORE_AT, value: {{ .Values.restore.at | default "" | quote }}}
             - {name: RESTORE_CHAIN, value: {{ .Values.restore.chain | default "" | quote }}}
+            - {name: RESTORE_FLAGS, value: "{{ if .Values.restore.repeatRuns }}--repeat-runs{{ end }}"}
             - {name: RESTORE_KEY, value: {{ if .Values.restore.keySecret }}/run/secrets/restore/secrets.key{{ else }}""{{ end }}}
             {{- with .Values.restore.env }}
             {{- toYaml . | nindent 12 }}
