@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
-from app.features.search.manual import CHAPTERS, find_page, section_text
+from app.features.search.manual import CHAPTERS, read_page, section_text
 
 PAGE = Page("Manual", ":material/menu_book:", 0, "", hidden=True)
 DEFAULT_TOPIC: Final = "getting-started/tutorial"
@@ -25,8 +25,8 @@ _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 def render(console: Console) -> None:
     name = st.query_params.get("topic", DEFAULT_TOPIC)
     # The installed copy comes first, because help is also needed while the node is down.
-    if file := find_page(name):
-        name, text = f"{file.parent.name}/{file.stem}", file.read_text(encoding="utf-8")
+    if bundled := read_page(name):
+        name, text = bundled
     else:
         page = console.client.read_manual(quote(name))
         name, text = page["name"], page["text"]

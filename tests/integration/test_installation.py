@@ -174,6 +174,7 @@ def test_the_base_installation_is_small_and_runs_only_chronosctl(
 ) -> None:
     programs = installed(tmp_path, wheel)
     assert "Manage a Chronos cluster" in run(programs / "chronosctl", "--help")
+    assert "# Back up" in run(programs / "chronosctl", "docs", "scheduling/backup-jobs")
     files = [path for path in (tmp_path / "env" / "lib").rglob("*") if path.suffix != ".pyc"]
     assert sum(path.stat().st_size for path in files if path.is_file()) < PLAIN_BYTES_MAX
     output = run(programs / "chronos", "serve", cwd=tmp_path, code=1)

@@ -15,7 +15,7 @@ from app.api.deps import actor_of, confirm_read, node_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched, invalid, not_found
 from app.api.routing import ApiRouter
-from app.features.search.manual import find_page
+from app.features.search.manual import read_page
 from app.features.search.results import SearchScope
 from app.features.search.schemas import Found, ManualPage
 from app.features.search.wiring import finder
@@ -80,8 +80,8 @@ async def search(
 @router.get("/manual/{name:path}", responses=errors(404))
 async def read_manual(request: Request, name: str) -> Reply[ManualPage]:
     """Return a page of the manual as Markdown."""
-    file = find_page(name)
-    if file is None:
+    page = await run_in_threadpool(read_page, name)
+    if page is None:
         raise not_found("page", name, "use a page name returned by GET /api/v1/search")
-    text = await run_in_threadpool(file.read_text, "utf-8")
-    return fetched(request, {"name": f"{file.parent.name}/{file.stem}", "text": text})
+    name, text = page
+    return fetched(request, {"name": name, "text": text})

@@ -57,12 +57,12 @@ def manual(
     ],
 ) -> None:
     """Print a page of the manual as Markdown."""
-    from app.features.search.manual import find_page, section_text
+    from app.features.search.manual import read_page, section_text
 
     name, _, anchor = name.partition("#")
     # The installed copy comes first, because help is also needed without a node or a login.
-    if file := find_page(name):
-        text = file.read_text(encoding="utf-8")
+    if bundled := read_page(name):
+        _, text = bundled
     else:
         with connected(context) as client:
             try:

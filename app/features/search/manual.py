@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 import re
 from collections.abc import Iterator
@@ -44,18 +45,25 @@ class Section(NamedTuple):
 
 @cache
 def pages(folder: Path = FOLDER) -> dict[str, Path]:
-    """Return the manual's Markdown files by page name."""
+    """Return the manual's Markdown files by page name. A wheel has them compressed."""
     return {
-        f"{chapter}/{file.stem}": file
+        f"{chapter}/{file.name.partition('.')[0]}": file
         for chapter in CHAPTERS
-        for file in sorted((folder / chapter).glob("*.md"))
+        for pattern in ("*.md", "*.md.gz")
+        for file in sorted((folder / chapter).glob(pattern))
     }
 
 
-def find_page(name: str) -> Path | None:
-    """Return the file of a page, given its current name or its name in an earlier release."""
+def read_page(name: str) -> tuple[str, str] | None:
+    """Return a page's current name and its text, given its name in any release."""
     former = json.loads(Path(__file__).with_name("former_pages.json").read_bytes())
-    return pages().get(former.get(name, name))
+    name = former.get(name, name)
+    return (name, _read(pages()[name])) if name in pages() else None
+
+
+def _read(file: Path) -> str:
+    data = file.read_bytes()
+    return (gzip.decompress(data) if file.suffix == ".gz" else data).decode()
 
 
 def section_text(text: str, anchor: str) -> str:
@@ -80,7 +88,7 @@ def sections(folder: Path = FOLDER) -> tuple[Section, ...]:
     return tuple(
         section
         for name, file in pages(folder).items()
-        for section in _split_sections(name, file.read_text(encoding="utf-8"))
+        for section in _split_sections(name, _read(file))
     )
 
 
