@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def size_of(*values: object) -> int:
     """Return the size of some values in a snapshot."""
-    return sum(len(msgspec.json.encode(value)) for value in values if value)
+    return sum(len(msgspec.json.encode(value, enc_hook=str)) for value in values if value)
 
 
 def charge(state: State, run: ExecutionId, part: str, size: int) -> None:
