@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from engine.core.ids import Instant, JobId
-from engine.core.version import LEVEL
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.entry import Entry
@@ -52,8 +51,7 @@ def known(job_id: JobId, spec: JobSpec, *, enabled: bool = True, version: int = 
 class Log:
     """A state machine with a log index. `do` applies a command; `ok` asserts acceptance."""
 
-    def __init__(self, level: int = LEVEL) -> None:
-        self.level = level
+    def __init__(self) -> None:
         self.state = State()
         self.index = 0
         self.now: Instant = 0
@@ -61,9 +59,7 @@ class Log:
 
     def do(self, command: Command, request_id: str = "") -> Committed:
         self.index += 1
-        entry = Entry(
-            at=self.now, actor="alice", request_id=request_id, command=command, level=self.level
-        )
+        entry = Entry(at=self.now, actor="alice", request_id=request_id, command=command)
         committed = apply(self.state, self.index, entry)
         self.committed.append(committed)
         return committed

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import threading
+from functools import partial
 from typing import Any
 
 import pytest
 
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease, Status
+from engine.state.entry import Entry
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -286,8 +288,11 @@ def test_an_edit_sends_a_waiting_run_to_another_worker() -> None:
 
 
 @pytest.mark.parametrize(("level", "namespace", "version"), [(5, "zebra", 4), (6, "default", 2)])
-def test_a_waiting_run_and_its_retry_stay_when_the_job_moves(level, namespace, version) -> None:
-    log = Log(level).with_jobs(command())
+def test_a_waiting_run_and_its_retry_stay_when_the_job_moves(
+    monkeypatch, level, namespace, version
+) -> None:
+    monkeypatch.setattr("tests.kit.jobs.Entry", partial(Entry, level=level))
+    log = Log().with_jobs(command())
     epoch = lead(log)
     run = fire(log, epoch)
     for name in ("default", "shop", "zebra"):
