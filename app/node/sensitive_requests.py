@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 from msgspec import UNSET, structs
 
+from engine.core.memory_budget import BUDGET, LARGE_BYTES
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request
 from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
@@ -24,6 +25,7 @@ from engine.model.workflows.step_output import (
     output_text,
     parse_output,
     typed_output,
+    unavailable,
 )
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.named_outputs import bundled, masked_outputs
@@ -77,6 +79,7 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
         return result
     if workflow.upgraded_from is EarlierRelease.V0_1_0:
         result = _with_response_as_output(request, result)
+    result = _within_memory_budget(view, run, result)
     step, graph, output = run.part.node, graph_of(workflow), result.output or result.response
     stored, found = output, list[str]()
     if is_success:
@@ -92,6 +95,16 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
     return structs.replace(result, output=stored if is_success else UNSET, response=response)
+
+
+def _within_memory_budget(view: View, run: Execution, result: AttemptResult) -> AttemptResult:
+    """Drop a step output that does not fit, if no request that could be refused began its run."""
+    size = len(result.output or "")
+    if size > LARGE_BYTES:
+        for root, workflow in view.enclosing_runs(run)[:1]:
+            if root.trigger.has_fire_time and (reason := BUDGET.refusal(workflow.namespace, size)):
+                return structs.replace(result, output=unavailable(f"was not stored: {reason}"))
+    return result
 
 
 def _with_response_as_output(request: Request, result: AttemptResult) -> AttemptResult:

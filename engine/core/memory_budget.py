@@ -24,6 +24,7 @@ USABLE: Final = 0.95
 """The rest of the limit is for program code, small helpers and growth between two measurements."""
 GUARANTEED_BYTES: Final = MIB
 """A namespace may always hold this much, so that its ordinary runs start on a full node."""
+LARGE_BYTES: Final = 64 << 10
 HEADROOM_MB: Final = 2000
 """The most that the largest namespaces must leave free, which is what the history may need."""
 GROWTH_BYTES_PER_S: Final = 2048 * MIB
@@ -117,7 +118,7 @@ class MemoryBudget:
         if self._is_over_share(namespace, size):
             self._refused_at[namespace] = time.monotonic()
             return SHARE_USED.format(namespace)
-        if size > GUARANTEED_BYTES // 16:  # idle workers make room for large values
+        if size > LARGE_BYTES:  # idle workers make room for large values
             self._evict()
         return ""
 
@@ -137,7 +138,10 @@ class MemoryBudget:
         needed = self._measure("self") + size + total
         is_large = held[namespace] * len(held) >= total
         headroom = min(total, self.database_mb(HEADROOM_MB) * 1_000_000)
-        return needed > self.size * USABLE or (is_large and needed + headroom > self.size)
+        is_full = needed > self.size * USABLE
+        if is_large:
+            return is_full or needed + headroom > self.size
+        return is_full and size > LARGE_BYTES
 
     @contextmanager
     def reserve(self, team: Hashable, workload: Workload, wait_s: float) -> Iterator[Reservation]:

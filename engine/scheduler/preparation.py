@@ -15,6 +15,7 @@ from msgspec import json, structs
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant
+from engine.core.memory_budget import BUDGET, LARGE_BYTES
 from engine.model.credentials.references import change_has_escapes
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work, used_variables
@@ -34,6 +35,7 @@ from engine.scheduler.run_values import (
 from engine.scheduler.turns import Turns
 from engine.scheduler.variables import Variables
 from engine.state.flow_progress import Progress
+from engine.state.held_values import size_of
 from engine.state.messages.executions import PreparedRun, PrepareRuns
 from engine.state.view import View
 
@@ -65,6 +67,10 @@ def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun
             context = completed_context(view, job, run.id, context)
             change = request_of(view, job, run.id, context, run.overrides or None)
         check_change(view, job, change, now)
+        # No request started a fire time's run, so the memory budget has not seen it yet.
+        size = size_of(context, change) if run.trigger.has_fire_time and not run.prepared_for else 0
+        if size > LARGE_BYTES and (error := BUDGET.refusal(job.namespace, size)):
+            context, change = run.full_context, None
     except (ExpressionError, InvalidDocument) as cause:
         subject = "the event does not" if context.events else "the run's values do not"
         change, error = None, f"{subject} fit the job: {cause}"

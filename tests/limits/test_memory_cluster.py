@@ -7,6 +7,7 @@ import json
 import os
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from functools import partial
 
 import httpx
 import pytest
@@ -154,3 +155,43 @@ def test_large_exports_of_several_teams_wait_or_are_refused(capped):
     assert set(statuses) <= {200, 429}
     assert statuses.count(200) >= 3
     assert_quiet_team_missed_nothing(teams)
+
+
+@pytest.mark.parametrize("source", ["input", "output"])
+def test_scheduled_runs_do_not_outgrow_the_budget(tmp_path, source):
+    (config := tmp_path / "node.yaml").write_text(
+        "{cluster: {memory_limit: 256MiB}, dispatcher: {commands: {modes: [host]}}}"
+    )
+    nodes = Cluster(tmp_path, 1)
+    nodes.nodes[0].flags = ("--config", str(config))
+    fields = {"schedule": "@every 1s", "concurrency": "allow", "enabled": True}
+    try:
+        node = nodes.start().leader()
+        if source == "input":
+            path = "jobs"
+            fields |= {
+                "inputs": [{"name": "file", "default": "x" * 800_000}],
+                "webhook": {
+                    "url": "http://127.0.0.1:9",
+                    "method": "POST",
+                    "body": "${{ inputs.file }}",
+                },
+                "retry_policy": {"initial_interval": "1h", "max_interval": "1h"},
+            }
+        else:
+            path = "workflows"
+            fields["nodes"] = {
+                "make": {"type": "command", "config": {"run": "seq 400000"}},
+                "sign": {
+                    "type": "approval",
+                    "config": {"message": "${{ size(steps.make.output) }}"},
+                },
+                "use": {"type": "condition", "config": {"expression": "steps.make.output != ''"}},
+            }
+            fields["edges"] = ["make -> sign", "sign -> use"]
+        for name in "abcd":
+            node.request("POST", f"/api/v1/{path}", json=fields | {"name": name})
+        failures = partial(node.request, "GET", "/api/v1/executions?status=failed")
+        wait_for(lambda: "has used its share" in str(failures()))
+    finally:
+        nodes.stop()

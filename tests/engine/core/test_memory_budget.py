@@ -122,3 +122,8 @@ def test_nothing_is_measured_under_the_lock():
     with budget.reserve("a", EXPORT, 0):
         assert not budget.refusal("a", 2 * MIB)
     assert set(locked) == {False}
+
+
+def test_a_small_team_starts_small_runs_on_a_full_node():
+    budget = budget_of({"self": 2000}, a=900, b=2)
+    assert [bool(budget.refusal(team, 1_000)) for team in "ab"] == [True, False]
