@@ -384,13 +384,14 @@ class Resources:
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         for key in keys:
-            if (
-                "join_token" in key.own
-                and responsible_user(self._view, key.updated_by) == resource.name
-            ):
+            creator = responsible_user(self._view, key.updated_by)
+            if creator == resource.name and not key.body.get("owner"):
+                kind, remedy = "key", "delete key"
+                if "join_token" in key.own:
+                    kind, remedy = f"{key.own['role']} token", "cluster token revoke"
                 message = (
-                    f"the {key.own['role']} token {key.name}, which {resource.name} created, stays "
-                    f"valid; to revoke it, run: chronosctl cluster token revoke {key.name}"
+                    f"the {kind} {key.name}, which {resource.name} created, stays valid; "
+                    f"to revoke it, run: chronosctl {remedy} {key.name}"
                 )
                 add_warning("key", ("", key.name), "name", message)
         command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)

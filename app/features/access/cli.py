@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from app.cli.home import home_namespace
 from app.cli.logins import save_session
 from app.cli.output import Output, OutputOption, columns_of, show, write
 from app.cli.session import REFUSED, connected, refuse
@@ -46,6 +47,8 @@ def can_i(context: typer.Context, permission: Permission, namespace: Namespace =
     if not decision["allowed"]:
         granters = ", ".join(decision["ask"]) or "a user with admin:users"
         write(f"no; {granters} can grant it")
+        if not namespace and (home := home_namespace()):
+            typer.echo(f"that is for the whole cluster; add -n {home} for your namespace", err=True)
         raise typer.Exit(REFUSED)
     write("yes")
 
