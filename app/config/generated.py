@@ -57,12 +57,13 @@ def write_generated(path: Path, content: str | Mapping[str, Any]) -> None:
         file.write(text.encode())
 
 
-def update_generated(data_dir: Path, changes: Mapping[str, Any]) -> None:
-    """Change some of a data directory's generated settings. None removes a setting."""
+def update_generated(data_dir: Path, changes: Mapping[str, Any]) -> bool:
+    """Set generated settings, or remove them with None. Return whether any has changed."""
     with _UPDATE_LOCK:
         stored = read_generated(data_dir / SETTINGS)
         if (updated := with_changes(stored, changes)) != stored:
             write_generated(data_dir / SETTINGS, updated)
+        return updated != stored
 
 
 def with_changes(settings: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -45,12 +45,14 @@ from engine.core.extras import missing_extra
 from engine.core.memory_budget import BUDGET
 from engine.core.skewed_clock import SkewedClock
 from engine.core.supervisor import Supervisor, spawn
+from engine.core.waiting import wait_for_event
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.work import work_of
 from engine.history.sandbox.pool import SqlSandbox
+from engine.model.resource import CLUSTER_SETTINGS, key_of
 from engine.raft.leadership import Leadership
 from engine.scheduler.loop import Scheduler
 from engine.state.messages.cluster import RegisterNode
@@ -60,6 +62,7 @@ log = structlog.get_logger(__name__)
 
 GRACE_US: Final = 10_000_000
 DRAIN_S: Final = 3.0
+SETTINGS_WAIT_S: Final = 5.0
 DRAIN_POLL_S: Final = 0.1
 
 
@@ -120,7 +123,9 @@ class Node:
         work = LeaderWork.for_node(
             replication, dispatch, self._scheduler, self._start_leader_services
         )
-        self._leadership = Leadership(self.id, replication.store, self._standby.before(work.run))
+        self.settings = replication.settings
+        lead = self._standby.before(partial(self._lead, work))
+        self._leadership = Leadership(self.id, replication.store, lead)
         self._sessions = Sessions(replication.keyring, replication.clock)
         self._catch_up = CatchUp(replication, self.supervisor)
         self._joined = asyncio.Event()
@@ -364,6 +369,12 @@ class Node:
         """Cancel all tasks, so that the node proposes no more commands."""
         for task in self._tasks:
             task.cancel()
+
+    async def _lead(self, work: LeaderWork, epoch: int) -> None:
+        """Do a leader's work, but not just before a restart for the cluster's settings."""
+        if self._replication.view.resource(key_of(CLUSTER_SETTINGS, "", "default")):
+            await wait_for_event(self.settings.checked, SETTINGS_WAIT_S)
+        await work.run(epoch)
 
     def _is_name_taken(self) -> bool:
         """Return whether another member has this node's name, and may be running."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import os
 from functools import cached_property
@@ -49,6 +50,10 @@ class NodeSettings:
         self.secrets = [raft.secret, *filter(None, [raft.previous_secret])]
         self.pending: tuple[str, ...] = ()
         self.alarms: list[Alarm] = []
+        self.checked = asyncio.Event()
+        """Set once the node no longer expects to restart for the cluster's settings."""
+        self.outdated = asyncio.Event()
+        """Set if it started without settings that the cluster already had. It then restarts."""
 
     def report(self) -> SettingsReport:
         secrets = tuple(map(secret_hash, self.secrets))

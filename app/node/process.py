@@ -108,8 +108,9 @@ async def _run(config: Config) -> int:
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
     async with node.running():
-        await _first_of(stop.wait(), node.failed.wait(), _until_redundant(node, config))
-        is_redundant = not (stop.is_set() or node.failed.is_set())
+        events = stop, node.failed, node.settings.outdated
+        await _first_of(*(event.wait() for event in events), _until_redundant(node, config))
+        is_redundant = not any(event.is_set() for event in events)
         if node.raft.error:
             node.end_tasks()  # their commands would be refused until the node restarts
         should_restart = node.raft.disk_failed or (node.history.over and not node.raft.error)
@@ -121,6 +122,9 @@ async def _run(config: Config) -> int:
         return RESTART_CODE
     if should_restart and not stop.is_set():
         log.warning("disk is writable; restarting node from its files", node=node.id)
+        return RESTART_CODE
+    if node.settings.outdated.is_set() and not stop.is_set():
+        log.warning("restarting to apply the cluster's settings", keys=node.settings.pending)
         return RESTART_CODE
     return 1 if node.failed.is_set() else 0
 

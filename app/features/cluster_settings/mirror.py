@@ -22,17 +22,20 @@ class SettingsMirror:
         self._node = node
 
     async def run(self) -> None:
-        node, version = self._node, 0
+        node, settings, version = self._node, self._node.replication.settings, 0
         while True:
             record = stored_record(node)
             # A node that is catching up sees outdated versions.
             if record.version != version and not node.control.health_problem():
                 values, version = await read_values(node, record), record.version
                 later = await asyncio.to_thread(config_after_restart, node, values)
-                await asyncio.to_thread(update_generated, node.data_dir, values)
-                node.replication.settings.pending = tuple(
+                is_new = await asyncio.to_thread(update_generated, node.data_dir, values)
+                settings.pending = tuple(
                     key for key in values if _value(later, key) != _value(node.config, key)
                 )
+                started_us = node.clock.now_us() - node.control.uptime_s() * 1e6
+                was_missed = is_new and settings.pending and record.updated_us < started_us
+                (settings.outdated if was_missed else settings.checked).set()
             await asyncio.sleep(POLL_INTERVAL_S)
 
 

@@ -64,10 +64,11 @@ def test_settings_reach_every_node_and_its_own_file_wins(site, nodes):
     assert "n2 would not start" in control(first, conflict)
     third.stop()
     assert "saved" in control(first, "settings set scheduler.execution_timeout=90m")
-    third.start().wait_until_healthy()
-    wait_for(lambda: all(f"{name} needs a restart" in alarms(second) for name in ("n1", "n3")))
-    for node in (first, third):
-        restart(node, {})
+    third.start()  # it has missed the change, so it restarts by itself
+    wait_for(lambda: "restarting to apply" in third.log())
+    third.wait_until_healthy()
+    wait_for(lambda: "n1 needs a restart" in alarms(second))
+    restart(first, {})
     wait_for(lambda: "needs a restart" not in alarms(second))
     assert "1h30m" in control(first, "settings list")
     for node, timeout in ((second, "7m"), (third, "1h30m")):
@@ -85,6 +86,27 @@ def test_settings_reach_every_node_and_its_own_file_wins(site, nodes):
     assert b"stay-secret" not in (first.data_dir / "raft/raft.journal").read_bytes()
     assert "saved" in control(first, "settings unset auth.keys")
     wait_for(lambda: all("auth.keys" not in generated(node) for node in site.machines))
+
+
+def test_a_node_that_lacks_the_settings_gets_them_before_it_runs_a_job(site, monkeypatch):
+    monkeypatch.setenv("SHOP_TOKEN", "a-token")
+    first = site.machine("n1").init()
+    change = {"settings": {"dispatcher.secrets.env": ["SHOP_TOKEN"]}}
+    first.request("PATCH", "/api/v1/cluster/settings", json=change)
+    wait_for(lambda: "needs a restart" in alarms(first))
+    restart(first, {})
+    with target() as server:
+        document = job("tick", server.url, retry_policy={"max_attempts": 1})
+        document["webhook"]["headers"] = {"X-Token": "${env:SHOP_TOKEN}"}
+        first.request("POST", "/api/v1/jobs", json=document)
+        wait_for(lambda: server.arrivals)
+        first.stop()
+        stored = {key: value for key, value in generated(first).items() if ".env" not in key}
+        (first.data_dir / "setup/settings.json").write_text(json.dumps(stored))
+        count = len(server.arrivals)
+        first.start()
+        wait_for(lambda: len(server.arrivals) > count + 1)
+        assert first.request("GET", "/api/v1/executions?status=failed")["executions"] == []
 
 
 def test_different_command_modes_raise_an_alarm_only_while_a_job_needs_them(nodes):
