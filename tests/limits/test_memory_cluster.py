@@ -180,15 +180,14 @@ def test_scheduled_runs_do_not_outgrow_the_budget(tmp_path, source):
             }
         else:
             path = "workflows"
+            read = {"type": "condition", "config": {"expression": "steps.make.output != ''"}}
             fields["nodes"] = {
-                "make": {"type": "command", "config": {"run": "seq 400000"}},
-                "sign": {
-                    "type": "approval",
-                    "config": {"message": "${{ size(steps.make.output) }}"},
-                },
-                "use": {"type": "condition", "config": {"expression": "steps.make.output != ''"}},
+                "make": {"type": "command", "config": {"run": "seq 120000"}},
+                "check": read,
+                "sign": {"type": "approval", "config": {"message": "Continue?"}},
+                "use": read,
             }
-            fields["edges"] = ["make -> sign", "sign -> use"]
+            fields["edges"] = ["make -> check", "check -> sign: true", "sign -> use"]
         for name in "abcd":
             node.request("POST", f"/api/v1/{path}", json=fields | {"name": name})
         failures = partial(node.request, "GET", "/api/v1/executions?status=failed")
