@@ -25,6 +25,8 @@ CA_CERTIFICATE: Final = f"{FOLDER}/ca.crt"
 CA_KEY: Final = f"{FOLDER}/ca.key"
 NODE_CERTIFICATE: Final = f"{FOLDER}/node.pem"
 """The node's certificate and key, in one file so that a renewal replaces both atomically."""
+OVERRIDDEN: Final = f"{FOLDER}/overridden.json"
+"""The values that cluster-wide settings replaced, which apply again if a restore undoes those."""
 CERTIFICATE_KEYS: Final = ("server.http.tls.cert_file", "server.http.tls.key_file")
 SECRET: Final = "cluster.raft.secret"  # a setting's name
 PREVIOUS_SECRET: Final = "cluster.raft.previous_secret"

@@ -372,7 +372,8 @@ class Node:
 
     async def _lead(self, work: LeaderWork, epoch: int) -> None:
         """Do a leader's work, but not just before a restart for the cluster's settings."""
-        if self._replication.view.resource(key_of(CLUSTER_SETTINGS, "", "default")):
+        record = self._replication.view.resource(key_of(CLUSTER_SETTINGS, "", "default"))
+        if record or self.settings.has_cluster_values:
             await wait_for_event(self.settings.checked, SETTINGS_WAIT_S)
         await work.run(epoch)
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from app.config.generated import OVERRIDDEN
 from app.config.inheritance import SENSITIVE, cluster_wide_keys, inherited_settings
 from app.config.machine import allowed_commands
 from app.config.node import Config
@@ -50,6 +51,7 @@ class NodeSettings:
         self.secrets = [raft.secret, *filter(None, [raft.previous_secret])]
         self.pending: tuple[str, ...] = ()
         self.alarms: list[Alarm] = []
+        self.has_cluster_values = (config.cluster.data_dir / OVERRIDDEN).exists()
         self.checked = asyncio.Event()
         """Set once the node no longer expects to restart for the cluster's settings."""
         self.outdated = asyncio.Event()

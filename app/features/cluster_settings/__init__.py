@@ -12,12 +12,12 @@ if TYPE_CHECKING:
 RECORD = "cluster.settings//default"
 
 
-def _has_record(node: NodeContext) -> bool:
-    return node.view.resource(RECORD) is not None
+def _has_settings(node: NodeContext) -> bool:
+    return node.view.resource(RECORD) is not None or node.replication.settings.has_cluster_values
 
 
 def _may_differ(node: NodeContext) -> bool:
-    return _has_record(node) or any(
+    return _has_settings(node) or any(
         report.settings and report.settings.capabilities != node.replication.settings.capabilities
         for report in node.tasks.reports.values()
     )
@@ -38,7 +38,7 @@ FEATURE = Feature(
         Command("cluster rotate-secret", "cli:rotate_secret"),
     ),
     services=(
-        Service("settings-mirror", "mirror:SettingsMirror", "every node", when=_has_record),
+        Service("settings-mirror", "mirror:SettingsMirror", "every node", when=_has_settings),
         Service("settings-alarms", "comparison:SettingsMonitor", "every node", when=_may_differ),
         Service("raft-secret", "rotation:SecretRotation", "every node", when=_has_sealed_secret),
     ),

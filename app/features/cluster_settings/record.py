@@ -33,12 +33,13 @@ def stored_record(node: NodeContext) -> Resource:
 
 
 async def read_values(node: NodeContext, record: Resource | Draft) -> dict[str, Any]:
-    """Return a record's decrypted settings, except those that only a later release knows."""
+    """Return a record's settings, except those that this node does not know or cannot decrypt."""
     if node.keyring.is_missing_key(record.sealed.values()):
         await node.keyring.fetch()
     values = record.body | {
         key: json.loads(node.keyring.decrypt(text, f"{RECORD}.{key}"))
         for key, text in record.sealed.items()
+        if not node.keyring.is_missing_key([text])  # which has its own alarm
     }
     return {key: values[key] for key in cluster_wide_keys() if key in values}
 

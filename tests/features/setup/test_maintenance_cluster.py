@@ -109,6 +109,32 @@ def test_a_node_that_lacks_the_settings_gets_them_before_it_runs_a_job(site, mon
         assert first.request("GET", "/api/v1/executions?status=failed")["executions"] == []
 
 
+def test_a_restore_undoes_later_settings(site):
+    first, archive = site.machine("n1").init(), site.folder / "backup.tar.gz"
+    first.stop()
+    back_up(first.data_dir, archive, "test")
+    control(first.start().wait_until_healthy(), "settings set scheduler.execution_timeout=90m")
+    wait_for(lambda: "scheduler.execution_timeout" in generated(first))
+    first.stop()
+    restore(archive, first.data_dir, replace=True)
+    first.start()
+    wait_for(lambda: "restarting to apply" in first.log())
+    assert "scheduler.execution_timeout" not in generated(first)
+
+
+def test_a_setting_that_cannot_be_decrypted_blocks_no_other(site):
+    first = site.machine("n1").init()
+    values = "notifications.watcher_url=http://127.0.0.1:9 scheduler.execution_timeout=90m"
+    assert "saved" in control(first, f"settings set {values}")
+    first.stop()
+    new, archive = site.machine("restored"), site.folder / "backup.tar.gz"
+    back_up(first.data_dir, archive, "test")
+    restore(archive, new.data_dir, replace=False)
+    new.run("init", *new.identity())
+    wait_for(lambda: "restarting to apply" in new.log())
+    assert generated(new)["scheduler.execution_timeout"] == "1h30m"
+
+
 def test_different_command_modes_raise_an_alarm_only_while_a_job_needs_them(nodes):
     first, second, _ = nodes
     first.stop()
