@@ -154,6 +154,8 @@ def _act(
         # With the name of one of its jobs, -n does not stand for the whole namespace.
         chosen = [qualified(ref, namespace) for ref in chosen]
         selects = bool(filters["tag"] or filters["q"])
+    elif not namespace:
+        chosen = [qualified(ref, None) for ref in chosen]
     with connected(context) as client:
         if selects:
             page = client.jobs.list(limit=limits.BULK_JOBS.maximum, **filters).first()

@@ -63,7 +63,8 @@ def export(
     """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
 
     Stored secrets are never exported, but bodies and commands are. Standard error lists all that is
-    left out. Exits with code 1 if a kind could not be read.
+    left out. Exits with code 1 if a kind could not be read, unless -n is given and only
+    administrators manage that kind.
     """
     documents: list[Document] = []
     printed: list[Document] = []

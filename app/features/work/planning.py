@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from hashlib import blake2b
@@ -22,9 +22,10 @@ from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
+from engine.guard.caller import access_of
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.readable import Readable, fetch_one
+from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import (
@@ -79,6 +80,7 @@ class RepairPlanner:
     ):
         self._view, self._history, self._queries = view, history, queries
         self._request, self._actor = request, str(actor)
+        self._readable = access_of(actor).namespaces_with("execution:read")
         self._repairs = {
             work: repair.id
             for repair in view.repairs()
@@ -112,6 +114,7 @@ class RepairPlanner:
         if len(selected) > limits.REPAIR_WORK.maximum:
             reason = f"more than {limits.REPAIR_WORK.amount} are selected"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
+        selected = [*self._without_foreign_runs(selected)]
         self._contexts = contexts_of(
             self._history, {work.run for _, work, _ in selected if work.run}
         )
@@ -128,6 +131,21 @@ class RepairPlanner:
             reason = "the inputs and dependencies of this work are too large for one repair"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
         return plan
+
+    def _without_foreign_runs(self, selected: list[Candidate]) -> Iterator[Candidate]:
+        """Leave out what a job did before it moved, if the caller may not read that namespace."""
+        namespaces = {}
+        if not self._readable.is_everywhere:
+            query = "SELECT id, namespace FROM executions WHERE id IN (SELECT unnest(?::TEXT[]))"
+            runs = [work.run for _, work, _ in selected]
+            namespaces = dict(fetch_all(self._history, query, [runs]))
+        for candidate in selected:
+            work = candidate.work
+            if work.run not in namespaces or namespaces[work.run] in self._readable:
+                yield candidate
+            else:
+                reason = "it ran in another namespace; someone who may read both can repair it"
+                self._plan.left_out.append(LeftOut(work, "cannot_run", reason))
 
     def _add(self, past: PastWork, candidate: Candidate) -> None:
         job, work, _ = candidate

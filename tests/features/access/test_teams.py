@@ -12,6 +12,7 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.features.history import cli as history_cli
+from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.fixtures.cli import server
@@ -78,6 +79,17 @@ def test_an_open_run_stays_with_its_team(teams):
     assert run in teams.run("ann", "run list -n shop")
     teams.call("ann", f"GET workflows/shop/refund/runs/{run}")
     teams.call("ann", f"POST executions/{run}/cancel")
+
+
+def test_a_repair_leaves_out_the_runs_of_a_former_team(teams):
+    job = teams.call("ann", "POST jobs", name="pay", retry_policy={"max_attempts": 1}, **JOB | SHOP)
+    run = teams.call("ann", f"POST jobs/{job['id']}/trigger")["id"]
+    teams.served.door.begin(run)
+    teams.served.door.finish(run, AttemptOutcome.FAILED)
+    teams.call("root", f"PATCH jobs/{job['id']}", namespace="zebra")
+    for user, expected in (("zoe", (0, 1)), ("root", (1, 0))):
+        plan = teams.call(user, "POST repairs?dry_run=true", jobs=[job["id"]])
+        assert (len(plan["items"]), len(plan["left_out"])) == expected
 
 
 def test_a_team_undoes_only_its_own_import(teams, monkeypatch):
@@ -158,6 +170,7 @@ def test_commands_use_the_home_namespace(teams):
     assert run in teams.run("olga", "run list --job beat")
     assert "shop" in teams.run("olga", "job get beat")
     assert "shop" in teams.run("root", "job get beat", CHRONOS_DEFAULT_NAMESPACE="shop")
+    assert "no such job" not in teams.run("olga", "job bulk do enable beat --dry-run")
     assert "olga" in teams.run("ann", "get team shop")
     assert "shop" in teams.run(
         "olga", "import crontab - --dry-run -o json", f"0 1 * * * curl {URL}/a\n"
