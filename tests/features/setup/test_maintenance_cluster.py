@@ -64,7 +64,7 @@ def test_settings_reach_every_node_and_its_own_file_wins(site, nodes):
     assert "n2 would not start" in control(first, conflict)
     third.stop()
     assert "saved" in control(first, "settings set scheduler.execution_timeout=90m")
-    third.start()  # it has missed the change, so it restarts by itself
+    third.start()  # it has missed the change, so it restarts automatically
     wait_for(lambda: "restarting to apply" in third.log())
     third.wait_until_healthy()
     wait_for(lambda: "n1 needs a restart" in alarms(second))
