@@ -104,10 +104,10 @@ class AttemptMonitor:
             if type(event) is AttemptLeased and event.execution.node == self._node:
                 self._leased[event.execution.id, event.execution.attempt] = None
 
-    async def run(self) -> None:
+    async def run(self, *, runs_commands: bool) -> None:
         """Periodically compare this node's attempts with the Raft log, until cancelled."""
         while True:
-            await asyncio.sleep(POLL_S)
+            await asyncio.sleep(POLL_S if runs_commands or self._leased else RENEW_S)
             now, epoch = time.monotonic(), self._leading_epoch()
             for attempt, lease in self._leases.current().items():
                 run = _running_execution(self._store, attempt)

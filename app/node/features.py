@@ -90,6 +90,7 @@ class FeatureHost:
                 with feature.isolate("lifespan"):
                     self._lifespans.append((feature, feature.resolve(feature.lifespan)))
         self._entered = ExitStack()
+        self._poll: asyncio.Task[None] | None = None
 
     def start_leader_services(self) -> list[asyncio.Task[None]]:
         return self._start("leader")
@@ -131,12 +132,18 @@ class FeatureHost:
             if service.on == on
         ]
 
+    async def _next_poll(self) -> None:
+        """Wait for a timer that all unused services share, so that none adds a wake-up."""
+        if self._poll is None or self._poll.done():
+            self._poll = asyncio.create_task(asyncio.sleep(CONDITION_POLL_S))
+        await asyncio.shield(self._poll)
+
     async def _run(self, feature: Feature, service: Service) -> None:
         try:
             if service.when is not None:
                 # This polls because Raft's thread changes the state.
-                while not service.when(self._node):  # noqa: ASYNC110
-                    await asyncio.sleep(CONDITION_POLL_S)
+                while not service.when(self._node):
+                    await self._next_poll()
                 # The scheduler runs in this event loop, so the import must not.
                 await asyncio.to_thread(feature.resolve, service.ref)
             await self._node.get(feature.resolve(service.ref)).run()

@@ -316,6 +316,8 @@ class Node:
             joined=self._joined,
         )
         record_results = partial(dispatch.outbox.run, self._is_busy, self._is_sending)
+        runs_commands = bool(replication.config.dispatcher.commands.modes)
+        monitor = partial(dispatch.monitor.run, runs_commands=runs_commands)
         tasks = [
             spawn("leadership", self._leadership.run, is_urgent=True),
             spawn("outbox", record_results, is_urgent=True),
@@ -329,7 +331,7 @@ class Node:
                     self._is_name_taken,
                 ),
             ),
-            spawn("command-monitor", dispatch.monitor.run, is_urgent=True),
+            spawn("command-monitor", monitor, is_urgent=True),
             spawn("command-leases", dispatch.monitor.renew_in_log, is_urgent=True),
             spawn("catch-up", self._catch_up.run),
             spawn(

@@ -234,7 +234,7 @@ class SimNode:
         for task in (
             self.outbox.run(lambda: self.worker.queued > 0),
             self.leadership.run(),
-            monitor.run(),
+            monitor.run(runs_commands=True),
             monitor.renew_in_log(),
             keep_registered(self.store, lambda: self._registration),
         ):
