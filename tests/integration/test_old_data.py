@@ -169,7 +169,9 @@ def check_next(node: Node, jobs: dict[str, Any]) -> None:
     """Check the next fire time of the yearly job against the current scheduling rules."""
     yearly = next(job for job in jobs.values() if job["name"] == "yearly")
     schedule = parse_schedule(yearly["schedule"], yearly["timezone"])
-    assert yearly["next_run"] == rfc3339(schedule.next_after(SystemClock().now_us()))
+    expected = rfc3339(schedule.next_after(SystemClock().now_us()))
+    # The node first deals with any fire time that has passed since the recording.
+    wait_for(lambda: node.request("GET", f"/api/v1/jobs/{yearly['id']}")["next_run"] == expected)
 
 
 def check_new_run_survives_restart(node: Node) -> None:
