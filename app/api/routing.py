@@ -68,22 +68,26 @@ class Guard(NamedTuple):
 
     permission: str
     everywhere: bool
+    is_delegated: bool
 
 
 _GUARDS: Final[dict[Callable[..., Any], Guard]] = {}
 """The required permission of each route, keyed by its handler function."""
 
 
-def needs(permission: str, *, everywhere: bool = False) -> Callable[[F], F]:
+def needs(
+    permission: str, *, everywhere: bool = False, is_delegated: bool = False
+) -> Callable[[F], F]:
     """Declare the permission that a route's callers need in at least one namespace.
 
     An empty string admits any authenticated caller. Admin permissions concern the whole cluster, so
-    callers need them in all namespaces.
+    callers need them in all namespaces. `is_delegated` also admits the administrator of any
+    namespace, so the route's command must check which one.
     """
     is_admins = permission.startswith("admin:") and permission not in BY_NAMESPACE
 
     def declare(function: F) -> F:
-        _GUARDS[function] = Guard(permission, everywhere or is_admins)
+        _GUARDS[function] = Guard(permission, everywhere or is_admins, is_delegated)
         return function
 
     return declare
@@ -141,10 +145,11 @@ class GuardedRoute(TypedRoute):
     def get_route_handler(self) -> Handler:
         """Wrap FastAPI's route handler with the permission check. Large requests take turns."""
         handle = super().get_route_handler()
-        permission, everywhere = _GUARDS[self.endpoint]
+        permission, everywhere, is_delegated = _GUARDS[self.endpoint]
 
         async def answer(request: Request) -> Response:
-            check(request, permission, everywhere=everywhere)
+            if not (is_delegated and access_of(actor_of(request)).administered(permission)):
+                check(request, permission, everywhere=everywhere)
             if not may_be_large(request):
                 return await handle(request)
             async with AsyncExitStack() as request.state.held:  # `body_of` adds the turn to it

@@ -42,7 +42,7 @@ async def prune_history(request: Request, key: Key) -> Reply[HistoryPruned]:
 
 
 @router.delete("/imports/{label}", responses=errors(404, 409, 503))
-@needs("")
+@needs("admin:cluster", is_delegated=True)
 async def delete_import(
     request: Request,
     label: str,

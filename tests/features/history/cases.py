@@ -4,5 +4,5 @@ from tests.kit.routes.requests import Case
 
 CASES = {
     "prune_history": Case("retention/prune", is_expensive=True),
-    "delete_import": Case("retention/imports/unknown", status=404, also_needs="admin:cluster"),
+    "delete_import": Case("retention/imports/unknown", status=404),
 }

@@ -49,6 +49,7 @@ async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(doo
     await import_runs(door, client, "right", 3)
     await call(client, "holds", {"name": "case", "namespaces": ["billing"], "reason": "a case"})
     deleted = await call(client, "retention/imports/wrong", method="DELETE")
+    assert deleted.pop("namespaces") == {"billing": 2, "shop": 5}
     assert deleted == {"label": "wrong", "finished": True, "deleted": 5, "remaining": 2}
     assert await count(client) == 5
     assert (await import_runs(door, client, "wrong", 5))["imported"] == 5
