@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import (
@@ -15,6 +16,7 @@ from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.executions.queries import catch_up
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields
 from app.features.templates.marketplace import (
     TemplateInstance,
@@ -99,8 +101,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         services.gate.jobs.defaults,
         unset=unset,
         adopt_edits=adopt_edits,
-        # Such a caller can also take the secret from a backup of the cluster.
-        may_move_secrets=access_of(actor).permits(Need("admin:cluster"), actor),
+        may_move_secrets=await _knows_secrets(services, job, actor),
     )
     if dry_run:
         would = await _preview_upgrade(services, plan, job, actor)
@@ -119,6 +120,18 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
     )
     return answer(_plan_document(services, instance, plan, changed))
+
+
+async def _knows_secrets(services: Services, job: StoredJob, actor: str) -> bool:
+    """Return whether a caller supplied a job's secrets, or could take them from a backup.
+
+    The history has no secrets, so any version that another user saved may have replaced them.
+    """
+    if access_of(actor).permits(Need("admin:cluster"), actor):
+        return True
+    await catch_up(services)
+    versions = await run_in_threadpool(services.queries.versions, job.id)
+    return [version["created_by"] for version in versions] == [actor] * job.version
 
 
 async def _preview_upgrade(

@@ -177,6 +177,23 @@ def test_commands_use_the_home_namespace(teams):
     )
 
 
+def test_only_the_user_who_supplied_a_secret_moves_it_to_another_server(teams):
+    values = {"grafana_url": URL, "token": "the token of Olga", "text": "start"}
+    job = teams.call(
+        "olga", "POST templates/monitoring/grafana-annotation/install", values=values, **SHOP
+    )
+    path, moved = f"jobs/{job['id']}", {"grafana_url": "http://127.0.0.2:9"}
+    upgrade = f"POST {path}/template/upgrade"
+    teams.call("ann", f"PATCH {path}", 400, webhook={"url": moved["grafana_url"]})
+    teams.call("ann", f"POST {path}/enable")
+    teams.call("ann", f"POST {path}/disable")
+    teams.call("ann", upgrade, 400, values=moved)
+    teams.call("olga", upgrade, values=moved)
+    assert teams.call("olga", f"GET {path}")["webhook"]["url"].startswith(moved["grafana_url"])
+    teams.call("ann", upgrade, values={"token": "the token of Ann"})
+    teams.call("olga", upgrade, 400, values={"grafana_url": URL})
+
+
 def test_an_administrator_manages_members_and_keys(teams):
     teams.call("ann", "PATCH teams/shop", members={"new": "developer"})
     teams.run("ann", "access key create deploy -r operator -n shop")
