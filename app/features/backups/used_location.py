@@ -8,7 +8,6 @@ from pathlib import Path
 from msgspec import structs
 
 from app.config.environment import machine_name
-from app.features.backups.locations import device_of
 from app.features.backups.messages import StorageLocation
 from engine.core.ids import Instant
 from engine.model.backup_progress import BackupProgress, UsedLocation
@@ -21,17 +20,27 @@ def describe_location(
     location: StorageLocation, url: str, node: str, data_dir: Path
 ) -> UsedLocation:
     """Return a location as this node finds it now."""
-    local_disks = device_of("/"), device_of(str(data_dir))
-    is_mounted = not location.is_bucket and device_of(location.path) not in local_disks
-    path = Path(os.path.realpath(location.path))
-    mount = str(next(filter(os.path.ismount, (path, *path.parents)))) if is_mounted else ""
-    return UsedLocation(url=url, writers=(node, machine_name()), mount_point=mount)
+    mount = "" if location.is_bucket else _mount_point(location.path)
+    is_local = mount in ("/", _mount_point(data_dir))
+    writers = node, machine_name()
+    return UsedLocation(url=url, writers=writers, mount_point="" if is_local else mount)
+
+
+def _mount_point(folder: str | Path) -> str:
+    path = Path(os.path.realpath(folder))
+    return str(next(filter(os.path.ismount, (path, *path.parents))))
 
 
 def last_change_us(location: StorageLocation) -> Instant:
-    """Return when an entry of a directory was last added or removed, or 0 if it is missing."""
+    """Return when a directory, or else the closest one above it, last gained or lost an entry.
+
+    Unmounting changes no directory. The result is 0 for a bucket, or a link that leads nowhere.
+    """
+    if location.is_bucket:
+        return 0
+    path = Path(location.path).absolute()
     try:
-        return 0 if location.is_bucket else os.stat(location.path).st_mtime_ns // 1000
+        return next(filter(os.path.lexists, (path, *path.parents))).stat().st_mtime_ns // 1000
     except OSError:
         return 0
 
@@ -59,9 +68,10 @@ def may_be_empty(
         return True
     is_unmounted = used.mount_point and not found.mount_point
     is_emptied = changed_us > progress.through_us  # a directory that a mount hid would be older
-    is_new_machine = set(found.writers).isdisjoint(used.writers)
-    is_expected = is_emptied or (may_be_per_node and is_new_machine)
-    return is_expected and not (is_unmounted or progress.fault)
+    is_new_machine = may_be_per_node and set(found.writers).isdisjoint(used.writers)
+    if progress.fault:  # the files may have been removed while they were being written
+        return is_emptied and bool(progress.location) and not used.mount_point
+    return (is_emptied or is_new_machine) and not is_unmounted
 
 
 def with_earlier_writers(found: UsedLocation, progress: BackupProgress) -> UsedLocation:

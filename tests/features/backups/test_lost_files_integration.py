@@ -1,5 +1,6 @@
 """Tests that a backup is judged by the files at its location."""
 
+import os
 import shutil
 
 import pytest
@@ -20,7 +21,13 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def share(tmp_path):
-    return tmp_path / "share"
+    return tmp_path / "mnt" / "share"
+
+
+def unmount(share, away):
+    """Take a directory away as unmounting does, which leaves its parent unchanged."""
+    share.rename(away)
+    os.utime(share.parent, (0, 0))
 
 
 @pytest.fixture
@@ -45,9 +52,10 @@ async def check_recovery(node, share):
 
 async def test_a_backup_fails_until_its_share_is_mounted_again(node, share, tmp_path):
     before = await node.look()
-    share.rename(tmp_path / "away")
+    unmount(share, tmp_path / "away")
     assert (await node.look())["state"] == "failing"
     share.mkdir()
+    os.utime(share, (0, 0))  # the mount point is older than the backup
     edit = {"name": "night", "place": str(share), "keep": "7d"}
     assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
     restarted = BackupHarness(node.door, node.client, tmp_path / "restarted")
@@ -66,8 +74,14 @@ async def test_a_directory_whose_files_were_moved_away_is_filled_again(node, sha
     await check_recovery(node, share)
 
 
-async def test_a_deleted_location_is_used_after_a_take_over(node, share):
-    shutil.rmtree(share)
+@pytest.mark.parametrize("with_parent", [False, True])
+async def test_a_local_directory_that_was_deleted_is_created_again(node, share, with_parent):
+    shutil.rmtree(share.parent if with_parent else share)
+    await check_recovery(node, share)
+
+
+async def test_a_share_that_is_gone_is_replaced_after_a_take_over(node, share, tmp_path):
+    unmount(share, tmp_path / "away")
     assert (await node.look())["error"].endswith("take-over night")
     assert (await node.client.post("/api/v1/backups/night/-/take-over", json={})).is_success
     await check_recovery(node, share)
