@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
-import time
 from contextlib import closing, suppress
-from typing import Any, Final
+from typing import Final
 
 from typer._click.globals import get_current_context
 
+from app.cli.session import print_warning
 from app.client.errors import ApiError, Unreachable
 from app.config.environment import chosen_namespace
 from engine.core.errors import InvalidDocument
@@ -41,18 +40,13 @@ def _request_home(url: str, api_key: str | None) -> str:
 
         from app.client.api import ApiClient
 
-        # Some commands work without a node, and the others report these errors themselves.
+        # Some commands work without a node, and the others report wrong settings themselves.
         with (
-            suppress(ApiError, Unreachable, InvalidDocument, InvalidURL, ValueError, OSError),
+            suppress(InvalidDocument, InvalidURL, ValueError, OSError),
             closing(ApiClient(url, api_key, timeout_s=TIMEOUT_S)) as client,
         ):
-            client.http.event_hooks["response"].append(_wait_for_rate_limit)
-            return client.auth.whoami().get("home_namespace", "default")
+            try:
+                return client.auth.whoami().get("home_namespace", "default")
+            except (ApiError, Unreachable) as error:
+                print_warning(f"using default, because your home namespace is unknown: {error}")
     return "default"
-
-
-def _wait_for_rate_limit(response: Any) -> None:
-    """Wait if the lookup used up the caller's rate limit, so that the command is not refused."""
-    waits_s = re.findall(r";r=0;t=(\d+)", response.headers.get("RateLimit", ""))
-    if waits_s and response.is_success:
-        time.sleep(min(60, max(map(int, waits_s))))

@@ -24,6 +24,8 @@ from engine.guard.caller import ANONYMOUS
 EVENTS_PATH: Final = "/api/v1/events"
 UNLIMITED: Final = frozenset({"/health", "/live", "/ready", EVENTS_PATH})
 """Paths whose reads have no rate limit: probes must always work, and a stream is one request."""
+WHOAMI_PATH: Final = "/api/v1/auth/whoami"
+"""`chronosctl` calls this before a command, so a known caller has a separate allowance for it."""
 PEER_PATH_PREFIX: Final = "/internal/"
 APPLIED_LIMITS: Final = "chronos.limits"
 """ASGI scope key for the rate limits applied to a request and the buckets that it drew from."""
@@ -96,10 +98,13 @@ class CallerRateLimitMiddleware:
         """Pass the request on, or respond with 429."""
         standings: AppliedLimits | None = scope.get(APPLIED_LIMITS)
         limit = self._limits.events if _sends_events(scope) else self._limits.caller
-        if standings is not None and limit is not None:
-            actor = str(scope["chronos.actor"])
-            if actor != ANONYMOUS:
-                bucket, is_let_in = await self._limits.take(limit, actor)
+        if standings is not None and (key := str(scope["chronos.actor"])) != ANONYMOUS:
+            if scope["path"] == WHOAMI_PATH:
+                limit, key = limit or self._limits.address, f"{WHOAMI_PATH} {key}"
+                for _, address_bucket in standings:
+                    address_bucket.here += 1
+            if limit is not None:
+                bucket, is_let_in = await self._limits.take(limit, key)
                 standings.append((limit, bucket))
                 if not is_let_in:
                     await rate_limited_response(limit, bucket)(scope, receive, send)
