@@ -16,6 +16,7 @@ from zoneinfo import TZPATH, ZoneInfo, available_timezones
 from msgspec import structs
 
 from engine.core.clock import SECOND_US
+from engine.core.ids import new_salt
 from engine.model.machine import Machine
 
 
@@ -36,7 +37,16 @@ def this_machine(modes: tuple[str, ...], users: tuple[str, ...], boot_file: Path
         booted_us=int(booted[1]) * SECOND_US if booted else 0,
         boot_id=boot_id(),
         previous_boot_id=_text(boot_file),
+        directory_id=_stored_id(boot_file.with_name("directory-id")),
+        directory=os.path.realpath(boot_file.parent),
     )
+
+
+def _stored_id(file: Path) -> str:
+    if not _text(file):
+        with suppress(OSError):  # without an ID, a clone is taken for a replacement
+            file.write_text(new_salt())
+    return _text(file)
 
 
 def boot_id() -> str:

@@ -17,6 +17,8 @@ class Machine(Struct, frozen=True, kw_only=True):
         users: those whom commands may run as, the worker's own first. `*` stands for all.
         boot_id: differs after each boot. It is empty if the operating system has none.
         previous_boot_id: the `boot_id` with which the worker last registered.
+        directory_id: a random ID in the worker's data directory, which a copy of it shares.
+        directory: the path of that directory.
         limits_all: the operator has set the worker's slots, so they also limit `as_cron` jobs.
     """
 
@@ -26,7 +28,14 @@ class Machine(Struct, frozen=True, kw_only=True):
     booted_us: Annotated[Instant, Meta(ge=0, le=1 << 55)] = 0
     boot_id: str = ""
     previous_boot_id: str = ""
+    directory_id: str = ""
+    directory: str = ""
     limits_all: bool = False
+
+    def may_be_clone_of(self, other: Machine) -> bool:
+        """Return whether this worker has the other's data, in another place or after a reboot."""
+        is_elsewhere = (self.boot_id, self.directory) != (other.boot_id, other.directory)
+        return is_elsewhere and self.directory_id == other.directory_id != ""
 
     def refusal(self, options: Mapping[str, Any]) -> str:
         """Return why the machine would not run a command with these options, or ""."""

@@ -108,8 +108,7 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
     to = st.selectbox("To", [MOST_CURRENT, *successors], key="handover_to")
     st.caption(
         f"The new leader takes over scheduling from {plain(leader)} without skipping any "
-        "run. Attempts in progress finish where they began, unless a node runs release 0.1.3 or "
-        "earlier."
+        "run. Attempts in progress finish where they began."
     )
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
         return

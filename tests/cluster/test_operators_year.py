@@ -1,6 +1,7 @@
 """A year of maintenance on real nodes, judged by what the targets of slow jobs receive."""
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -161,10 +162,36 @@ def test_a_request_that_never_ends_does_not_keep_nodes_from_stopping(nodes, monk
         sink.may_respond.set()
 
 
+def test_a_stop_that_ends_in_sigkill_loses_no_run(nodes):
+    former, other = nodes.leader(), nodes.followers()[0]
+    with target() as sink:
+        sink.may_respond.clear()
+        run = start_request(other, sink)
+        wait_for(lambda: sink.arrivals)
+        former.process.terminate()
+        wait_for(lambda: "waiting for running commands and requests" in former.log())
+        former.kill()
+        wait_for(former.start().healthy)
+        wait_for(lambda: len(sink.arrivals) == 2)
+        sink.may_respond.set()
+        assert final_status(former, run) == "success"
+
+
+def test_a_newly_installed_worker_replaces_a_connected_one(nodes, tmp_path):
+    with ExitStack() as stack:
+        old = WorkerProcess(tmp_path / "old", "w", nodes.leader()).start()
+        stack.callback(old.stop)
+        wait_for(lambda: "worker registered" in old.log())
+        new = WorkerProcess(tmp_path / "new", "w", nodes.leader()).start()
+        stack.callback(new.stop)
+        wait_for(lambda: "worker registered" in new.log() and "name is taken" in old.log())
+
+
 def test_a_worker_keeps_its_name_from_a_clone_and_leaves_a_frozen_node(nodes, tmp_path):
     first, second = nodes.followers()
     original = WorkerProcess(tmp_path / "original", "w", first).start()
     wait_for(lambda: "worker registered" in original.log() and nodes.settled())
+    shutil.copytree(tmp_path / "original", tmp_path / "clone", ignore=lambda *_: ["worker.log"])
     clone = WorkerProcess(tmp_path / "clone", "w", second, first).start()
     try:
         wait_for(lambda: "another process is connected as the worker w" in clone.log())

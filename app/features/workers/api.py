@@ -117,10 +117,10 @@ async def register_worker(request: Request, name: str, key: Key) -> Reply[Regist
     """Register a worker.
 
     Runs still held by an earlier process with the same worker name are marked as lost. While that
-    process is still claiming runs, the request is refused and can be repeated.
+    process is still claiming runs, a copy of its machine is refused, and can repeat the request.
     """
     registration = await _read(request, Register)
-    await refuse_clone(node_of(request), name, registration.session, actor_of(request))
+    await refuse_clone(node_of(request), name, registration, actor_of(request))
     await (
         services_of(request)
         .gate.writer(WorkerWrites)

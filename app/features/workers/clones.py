@@ -1,4 +1,4 @@
-"""Keeps a second process from taking the name of a worker that is still connected."""
+"""Keeps a copy of a machine from taking the name of a worker that is still connected."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from starlette.responses import Response
 from app.api.deps import node_services
 from app.api.internal import internal_router, read_message
 from app.api.problems import answer
+from app.features.workers.exchange import Register
 from app.features.workers.wiring import worker_service
 from app.features.workers.worker_service import NEXT_CLAIM_S
 from app.node.context import NodeContext
@@ -37,12 +38,15 @@ async def worker_connected(request: Request) -> Response:
     return answer(await service.is_connected(worker.name, worker.session))
 
 
-async def refuse_clone(node: NodeContext, name: str, session: str, actor: str) -> None:
-    """Raise `Refused` if another process of the caller claims runs under this name on any node."""
+async def refuse_clone(node: NodeContext, name: str, newcomer: Register, actor: str) -> None:
+    """Raise `Refused` if the newcomer is a copy of a worker that claims runs on any node.
+
+    Any other process takes the name over, which is how deployments replace a worker.
+    """
     worker = node.view.worker(name)
     if (
-        not worker
-        or worker.session == session
+        not (worker and worker.machine and newcomer.machine)
+        or not newcomer.machine.may_be_clone_of(worker.machine)
         or worker.by != actor
         or worker.is_silent(node.clock.now_us())
     ):
@@ -50,7 +54,7 @@ async def refuse_clone(node: NodeContext, name: str, session: str, actor: str) -
     own = node.get(worker_service).is_connected(name, worker.session)
     others = (_is_connected_to(node, url, name, worker.session) for url in node.peers.urls())
     if any(await asyncio.gather(own, *others)):
-        # It names no field, so workers of every release keep trying instead of exiting.
+        # It names no field, so the worker keeps trying instead of exiting.
         remedy = "stop that process, or give this one another name with --name"
         raise Refused("CONFLICT", f"another process is connected as the worker {name}; {remedy}")
 
