@@ -18,7 +18,12 @@ from typing import Final, NamedTuple
 
 from engine.core import limits
 from engine.core.limits.limit import BYTES, MIB, Limit, LimitExceeded, Scope
-from engine.core.system.memory import cgroup_memory, machine_memory, process_memory
+from engine.core.system.memory import (
+    cgroup_memory,
+    machine_memory,
+    process_memory,
+    usable_processors,
+)
 
 USABLE: Final = 0.95
 """The rest of the limit is for program code, small helpers and growth between two measurements."""
@@ -29,6 +34,8 @@ HEADROOM_MB: Final = 2000
 """The most that the largest namespaces must leave free, which is what the history may need."""
 GROWTH_BYTES_PER_S: Final = 2048 * MIB
 """How fast processes can allocate memory. The less is free, the more often they are measured."""
+BYTES_PER_PROCESS: Final = 4096 * MIB
+"""How much memory a node needs to run one more process of each kind at the same time."""
 MEASURE_S: Final = 0.02
 RETRY_S: Final = 0.25
 ALARM_S: Final = 60.0
@@ -43,19 +50,20 @@ class Workload(NamedTuple):
 
     Attributes:
         size: the bytes that it reserves. A process that outgrows them is charged what it uses.
-        parallel: protects the processors, because work that shares them would reach its timeout.
+        takes_turns_in: for work that occupies a processor, whether it waits for that of the whole
+            node or only of its team. An export runs at its reader's pace, so no other team waits.
     """
 
     name: str
     size: int
-    parallel: Limit | None = None
+    takes_turns_in: Scope | None = None
 
 
-QUERY: Final = Workload("query", 64 * MIB, limits.RUNNING_QUERIES)
-EXPORT: Final = Workload("export", 64 * MIB, limits.STREAMED_EXPORTS)
+QUERY: Final = Workload("query", 64 * MIB, Scope.NODE)
+EXPORT: Final = Workload("export", 64 * MIB, Scope.NAMESPACE)
 REPORT_QUERY: Final = QUERY._replace(name="report query")
 RENDERING: Final = QUERY._replace(name="report")
-REPORT_JOB: Final = Workload("report job", MIB, limits.REPORT_JOBS)
+REPORT_JOB: Final = Workload("report job", 16 * MIB)
 LOG_READER: Final = Workload("log", 8 * MIB)
 
 
@@ -107,6 +115,14 @@ class MemoryBudget:
     def size(self) -> int:
         """The memory that the node and its worker processes may use, in bytes."""
         return self.setting or self._default_size
+
+    @cached_property
+    def parallelism(self) -> int:
+        """How many processes of one kind the container can run without slowing each other down.
+
+        More would reach their time limits. Half of the processors are left for running jobs.
+        """
+        return max(2, min(usable_processors() // 2, self.size // BYTES_PER_PROCESS))
 
     def database_mb(self, wanted_mb: int) -> int:
         """Return how far one DuckDB database may grow. The machine's size does not lower that."""
@@ -217,8 +233,12 @@ class MemoryBudget:
         with self._lock:
             if reservation.granted.is_set() or time.monotonic() < deadline:
                 return reservation.granted.is_set()
-            if reached := _parallel_limit(reservation, _counts(self._running)):
-                raise LimitExceeded(reached, "sql")
+            if self._lacks_processor(reservation, _counts(self._running)):
+                subject, hint = "this kind of work on this node", "try again in a moment"
+                limit = Limit(
+                    self.parallelism, "processes", subject, Scope.NODE, hint, "RATE_LIMITED"
+                )
+                raise LimitExceeded(limit, "sql")
         raise LimitExceeded(self._limit(), reservation.workload.name)
 
     def _grant(self) -> None:
@@ -233,7 +253,7 @@ class MemoryBudget:
 
     def _next(self, available: float) -> Reservation | None:
         counts = _counts(self._running)
-        ready = [work for work in self._waiting if not _parallel_limit(work, counts)]
+        ready = [work for work in self._waiting if not self._lacks_processor(work, counts)]
         if not ready:
             return None
         usage = self._usage()
@@ -244,6 +264,13 @@ class MemoryBudget:
             if size <= free or usage[work.team] + size <= share or not counts[work.workload, None]:
                 return work
         return None
+
+    def _lacks_processor(
+        self, work: Reservation, counts: Counter[tuple[Workload, Hashable]]
+    ) -> bool:
+        scope = work.workload.takes_turns_in
+        team = work.team if scope is Scope.NAMESPACE else None
+        return scope is not None and counts[work.workload, team] >= self.parallelism
 
     def _usage(self) -> Counter[Hashable]:
         usage = Counter[Hashable]()
@@ -286,13 +313,6 @@ class MemoryBudget:
 def _counts(reservations: list[Reservation]) -> Counter[tuple[Workload, Hashable]]:
     """Count reservations by workload and team. The team None stands for all teams."""
     return Counter((work.workload, team) for work in reservations for team in (work.team, None))
-
-
-def _parallel_limit(work: Reservation, counts: Counter[tuple[Workload, Hashable]]) -> Limit | None:
-    """Return the limit on parallel work that keeps a reservation waiting, if one does."""
-    limit = work.workload.parallel
-    team = work.team if limit and limit.scope is Scope.NAMESPACE else None
-    return limit if limit and counts[work.workload, team] >= limit.maximum else None
 
 
 BUDGET: Final = MemoryBudget()

@@ -624,10 +624,6 @@ OTHER_TESTS = {
         "features/gitops/test_sync_integration.py",
         "test_a_repository_over_a_limit_is_not_read",
     ),
-    "RUNNING_QUERIES": (
-        "engine/core/test_memory_budget.py",
-        "test_a_refusal_names_the_limit_that_was_reached",
-    ),
     "EVENT_STREAMS": (
         "features/overview/test_events_api.py",
         "test_the_number_of_streams_is_limited",

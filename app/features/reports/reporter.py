@@ -11,7 +11,7 @@ from analytics.reports.document import Report
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import RenderedReport, RenderRequest
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.limits.limit import LimitExceeded
+from engine.core.limits.limit import BYTES, LimitExceeded
 from engine.core.memory_budget import BUDGET, RENDERING, Reservation
 from engine.guard.namespace_set import NamespaceSet
 
@@ -52,7 +52,7 @@ class Reporter:
             with BUDGET.reserve(team, RENDERING, seconds_max) as memory:
                 return asyncio.run(self._call_worker(request, memory, end - time.monotonic()))
         except (TimeoutError, LimitExceeded) as error:
-            if isinstance(error, LimitExceeded) and error.limit is not RENDERING.parallel:
+            if isinstance(error, LimitExceeded) and error.limit.unit == BYTES:
                 raise
             raise _render_timeout(seconds_max) from None
 

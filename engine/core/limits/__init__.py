@@ -241,17 +241,12 @@ REPAIRS: Final = _namespace(
 )
 TEMPLATES: Final = _namespace(200, "templates", "a namespace", hint="withdraw one")
 WORKERS: Final = _namespace(10_000, "workers", "a namespace", hint="delete those that are gone")
-_team_sql = partial(
-    _namespace, subject="a team on one node", hint="wait for one to end", code="RATE_LIMITED"
+WAITING_QUERIES: Final = _namespace(
+    100, "waiting queries", "a team on one node", hint="wait for one to end", code="RATE_LIMITED"
 )
-STREAMED_EXPORTS: Final = _team_sql(2, "streamed exports")
-REPORT_JOBS: Final = _team_sql(16, "running report jobs", code="")
-WAITING_QUERIES: Final = _team_sql(100, "waiting queries")
 
 # Nodes and the cluster
 
-_node_sql = partial(_node, subject="one node", hint="try again in a moment", code="RATE_LIMITED")
-RUNNING_QUERIES: Final = _node_sql(2, "running queries")
 EVENT_STREAMS: Final = _node(200, "event streams", "one node", code="RATE_LIMITED")
 CALLER_EVENT_STREAMS: Final = _node(100, "event streams", "one caller", code="RATE_LIMITED")
 EDITORS: Final = _node(1_000, "connections", "editing together on one node", code="RATE_LIMITED")

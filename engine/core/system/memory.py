@@ -1,4 +1,4 @@
-"""Reads the memory and process limits of the container or service in which this process runs."""
+"""Reads the limits of the container or service in which this process runs."""
 
 from __future__ import annotations
 
@@ -14,6 +14,10 @@ _MEMORY_FILES: Final = {
 }
 """The files with a cgroup's limit and usage, by controller. Version 2 has no controller name."""
 _PROCESS_FILES: Final = dict.fromkeys(("", "pids"), ("pids.max", "pids.current"))
+_CPU_FILES: Final[Mapping[str, tuple[str, ...]]] = {
+    "": ("cpu.max",),
+    **dict.fromkeys(("cpu", "cpu,cpuacct"), ("cpu.cfs_quota_us", "cpu.cfs_period_us")),
+}
 
 
 def cgroup_memory(
@@ -48,14 +52,24 @@ def cgroup_processes(
     return _cgroup_limits(_PROCESS_FILES, proc, groups)
 
 
+def usable_processors(proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")) -> int:
+    """Return how many processors this process can keep busy, given its affinity and CPU quota."""
+    has_affinity = hasattr(os, "sched_getaffinity")
+    count = len(os.sched_getaffinity(0)) if has_affinity else os.cpu_count() or 1
+    quotas = [quota // period for quota, period in _cgroup_limits(_CPU_FILES, proc, groups)]
+    return max(1, min([count, *(quota for quota in quotas if quota >= 0)]))
+
+
 def _cgroup_limits(
-    files: Mapping[str, tuple[str, str]], proc: Path, groups: Path
+    files: Mapping[str, tuple[str, ...]], proc: Path, groups: Path
 ) -> Iterator[tuple[int, int]]:
+    """Yield the two numbers in these files, for the process's cgroup and each one above it."""
     with suppress(OSError):  # the system has no cgroups
         for line in (proc / "self/cgroup").read_text().splitlines():
             _, controller, path = line.split(":", 2)
             own = groups / controller / path.strip("/")
             for folder in (own, *own.parents) if controller in files else ():
                 with suppress(OSError, ValueError):  # no such file, or the limit is "max"
-                    limit, used = (int((folder / name).read_text()) for name in files[controller])
-                    yield limit, used
+                    text = " ".join((folder / name).read_text() for name in files[controller])
+                    first, second = map(int, text.split())
+                    yield first, second

@@ -44,6 +44,8 @@ from engine.model.jobs.job import Document
 IDLE_WORKERS_MAX: Final = 2
 STREAM_SECONDS_MAX: Final = 3600.0
 """Time limit of a streamed query, including the time that its client takes to read it."""
+REPORT_QUEUE_S: Final = 600.0
+"""How long a report's query waits for its turn, when many reports are due at once."""
 KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
@@ -230,7 +232,7 @@ class SqlSandbox:
         self._query_workers = _WorkerGroup(QUERY, seconds_max, seconds_max)
         self._stream_workers = _WorkerGroup(EXPORT, chunk_seconds_max, STREAM_SECONDS_MAX)
         self._report_workers = _WorkerGroup(
-            REPORT_QUERY, chunk_seconds_max, chunk_seconds_max, chunk_seconds_max
+            REPORT_QUERY, chunk_seconds_max, chunk_seconds_max, REPORT_QUEUE_S
         )
         self._lock = threading.Lock()
         self._alive: set[subprocess.Popen[bytes]] = set()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 
 import anyio
@@ -361,16 +361,18 @@ async def test_teams_can_save_queries_under_the_same_name(teams):
 
 
 @contextmanager
-def two_slots_of_b(workers):
+def occupied_by_b(workers):
     team = NamespaceSet(frozenset("b"))
-    with BUDGET.reserve(team, workers.workload, 0), BUDGET.reserve(team, workers.workload, 0):
+    with ExitStack() as stack:
+        for _ in range(BUDGET.parallelism):
+            stack.enter_context(BUDGET.reserve(team, workers.workload, 0))
         yield
 
 
 async def exceed_streamed_exports(teams, monkeypatch, set_limit):
     workers = teams.door.services.sandbox._stream_workers
     monkeypatch.setattr(workers, "queue_seconds_max", -60)
-    with two_slots_of_b(workers):
+    with occupied_by_b(workers):
         return await teams.select("b", "text/csv"), await teams.select("a", "text/csv")
 
 
@@ -378,7 +380,7 @@ async def exceed_waiting_queries(teams, monkeypatch, set_limit):
     set_limit("WAITING_QUERIES", 1)
     anyio.to_thread.current_default_thread_limiter().total_tokens = 1
     workers = teams.door.services.sandbox._query_workers
-    with two_slots_of_b(workers):
+    with occupied_by_b(workers):
         waiting = asyncio.gather(teams.select("b"), teams.select("a"))
         await asyncio.to_thread(wait_for, lambda: len(BUDGET._waiting) == 2)
         refused = await teams.select("b")
@@ -403,14 +405,19 @@ async def test_only_new_work_of_the_team_over_its_memory_share_is_refused(teams,
     await teams.ok("a", "jobs/a/backup/trigger")
 
 
-SQL_CASES = {"STREAMED_EXPORTS": exceed_streamed_exports, "WAITING_QUERIES": exceed_waiting_queries}
-
-
-@pytest.mark.parametrize("name", SQL_CASES)
-async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_limit, name):
-    own, other = await SQL_CASES[name](teams, monkeypatch, set_limit)
+@pytest.mark.parametrize(
+    ("exceed", "reason"),
+    [
+        (exceed_streamed_exports, "processes for this kind of work"),
+        (exceed_waiting_queries, "1 waiting queries"),
+    ],
+)
+async def test_only_the_team_at_a_sql_limit_is_refused(
+    teams, monkeypatch, set_limit, exceed, reason
+):
+    own, other = await exceed(teams, monkeypatch, set_limit)
     assert (own.status_code, own.headers["Retry-After"]) == (429, "1")
-    assert getattr(limits, name).reason in own.text
+    assert reason in own.text
     assert other.is_success
     assert "4242" in other.text
 
@@ -427,7 +434,6 @@ def test_a_case_exceeds_each_limit_of_a_namespace(name):
     assert name in {
         "EVENT_RATE",
         "REPAIRS",
-        "REPORT_JOBS",
-        *SQL_CASES,
+        "WAITING_QUERIES",
         *(case[0] for case in STATE_CASES),
     }

@@ -8,6 +8,7 @@ import pytest
 
 from engine.core.limits.limit import MIB, LimitExceeded
 from engine.core.memory_budget import EXPORT, LOG_READER, QUERY, REPORT_JOB, MemoryBudget
+from engine.core.system.memory import usable_processors
 from tests.kit.cluster import wait_for
 
 
@@ -37,8 +38,8 @@ def test_the_teams_that_hold_the_most_are_refused_first(node, held, refused):
 def test_a_refusal_names_the_limit_that_was_reached():
     budget = budget_of({"self": 1800})
     for workload, team, reason in (
-        (QUERY, "b", "2 running queries"),
-        (EXPORT, "a", "2 streamed exports"),
+        (QUERY, "b", "2 processes"),
+        (EXPORT, "a", "2 processes"),
         (LOG_READER._replace(size=64 * MIB), "a", "2,048 MiB for the memory"),
     ):
         with (
@@ -127,3 +128,17 @@ def test_nothing_is_measured_under_the_lock():
 def test_a_small_team_starts_small_runs_on_a_full_node():
     budget = budget_of({"self": 2000}, a=900, b=2)
     assert [bool(budget.refusal(team, 1_000)) for team in "ab"] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("quota", "gib", "expected"),
+    [("50000", 64, 2), ("800000", 64, 4), ("max", 64, 16), ("max", 2, 2), ("max", 512, 32)],
+)
+def test_parallel_work_follows_from_the_container(tmp_path, monkeypatch, quota, gib, expected):
+    (tmp_path / "self").mkdir()
+    (tmp_path / "self/cgroup").write_text("0::/\n")
+    (tmp_path / "cpu.max").write_text(f"{quota} 100000\n")
+    monkeypatch.setattr("os.sched_getaffinity", lambda _: range(64), raising=False)
+    processors = partial(usable_processors, tmp_path, tmp_path)
+    monkeypatch.setattr("engine.core.memory_budget.usable_processors", processors)
+    assert MemoryBudget(gib * 1024 * MIB).parallelism == expected
