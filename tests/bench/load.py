@@ -12,8 +12,8 @@ import psutil
 from tests.kit.cluster import Node
 
 BATCH: Final = 10_000
-NEW_YEAR_SCHEDULE: Final = "{} {} 1 1 *"
-"""Schedule template for any minute of 1 January, so only some jobs share a schedule."""
+YEARLY_SCHEDULE: Final = f"{{}} {{}} 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"
+"""Schedule template for any minute of a day in half a year, so only some jobs share a schedule."""
 
 Document = dict[str, Any]
 
@@ -22,7 +22,7 @@ def dormant(number: int) -> Document:
     """Return a job that is not due during a benchmark."""
     return {
         "name": f"m{number}",
-        "schedule": NEW_YEAR_SCHEDULE.format(number % 60, number // 60 % 24),
+        "schedule": YEARLY_SCHEDULE.format(number % 60, number // 60 % 24),
         "webhook": {"url": f"http://127.0.0.1:9/j/{number}"},
         "enabled": True,
     }
