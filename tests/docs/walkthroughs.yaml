@@ -35,21 +35,17 @@ getting-started/migrate-from-crontab:
     cron adopt: *journey
     cron restore: *journey
 getting-started/tutorial:
-  replace:
-    RUN_ID: $(last '^exe_\w+')
+  settings: {dispatcher: {commands: {modes: [host]}}}
+  replace: {--downstream: --downstream --yes}
   before:
-    run list --job default/first: eventually success chronosctl run list --job default/first
-    job diff: sed -i 's|/echo|/echo?status=503|' first.yaml
-    run list --job default/first --status failed: eventually exe_ chronosctl run list --status failed
-    job why: "eventually 'the last with: HTTP 503' chronosctl job why default/first"
-    event studio capture: eventually 'first failed' chronosctl event studio capture inbox
-    apply -f release.yaml: eventually resolved chronosctl alert incident list
-    workflow status: eventually waiting chronosctl workflow status release
-    demo load: eventually 'publish +.*success' chronosctl workflow status release
-  exits_with_1: [job diff]
+    event studio capture: eventually 'extract failed' chronosctl event studio capture inbox
+    alert incident list: eventually resolved chronosctl alert incident list
+  exits_with_1: [repair extract --since 1d]
   prints:
-    - Every 15 minutes from 08:00 to 17:45 on weekdays, Europe/Berlin
-    - "3 attempts failed, the last with: HTTP 503"
+    - "sort: cannot read: orders.csv: No such file or directory"
+    - 1 failed, 1 blocked
+    - 2 succeeded
+    - Report for 20
     - "0 0-13,15-23 * * *; 30 14 * * *: run at 14:30 instead of 14:00"
 
 insights/anomalies:

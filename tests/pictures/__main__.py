@@ -29,6 +29,7 @@ from tests.kit.fixtures.browser import opened
 from tests.kit.mailbox import mailbox
 from tests.pictures.workspace import (
     CRONTAB,
+    LOAD_SCRIPT,
     LONG_S,
     PAST_RUNS,
     WAREHOUSE,
@@ -104,6 +105,18 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
     camera.take("marketplace", "marketplace")
     stand_up = node.request("GET", "/api/v1/jobs/default/stand-up")["id"]
     camera.take("upgrade", f"template?job={stand_up}&version=newest")
+
+
+def capture_failed_command(camera: Camera, node: Node) -> None:
+    """Take a screenshot of a load that succeeded once, and then met a duplicate row."""
+    (node.home / "load.py").write_text(LOAD_SCRIPT)
+    command = {"run": "python3 -u - < load.py", "directory": str(node.home)}
+    job = {"name": "load-orders", "namespace": "shop", "schedule": "15 0 * * *", "command": command}
+    node.request("POST", "/api/v1/jobs", json=job)
+    for _ in range(2):
+        run = node.request("POST", "/api/v1/jobs/shop/load-orders/trigger")["id"]
+        wait_for(lambda run=run: node.request("GET", f"/api/v1/executions/{run}")["completed_at"])
+    camera.take("cause", f"execution?id={run}")
 
 
 def webhook(camera: Camera, node: Node) -> None:
@@ -215,6 +228,7 @@ def main(wanted: set[str]) -> None:
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
     with tempfile.TemporaryDirectory() as folder, services() as served, sync_playwright() as play:
         os.environ["CHRONOS_DISPATCHER__HTTP__PROXY"] = served.url
+        os.environ["CHRONOS_DISPATCHER__COMMANDS__MODES"] = "host"
         node = Node("chronos-1", Path(folder) / "chronos-1", http, raft).start()
         browser = launch_chromium(play)
         try:
@@ -223,6 +237,7 @@ def main(wanted: set[str]) -> None:
                 page.set_default_timeout(LONG_S * 1000)
                 load_sample_data(node)
                 camera = Camera(page, console.url, wanted)
+                capture_failed_command(camera, node)
                 capture_normal_operation(camera, node)
                 webhook(camera, node)
                 capture_insights(camera, node)

@@ -41,6 +41,17 @@ MAILTO=ops@example.com
 */10 * * * *  curl -fsS https://shop.example.com/cache/warm
 0 9 31 2 *    /usr/local/bin/never
 """
+LOAD_SCRIPT: Final = """\
+import sqlite3
+db = sqlite3.connect("shop.db")
+db.execute("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY)")
+print("Connected to shop.db")
+for region in ("north", "south", "west"):
+    print(f"Read 400 orders of the region {region}")
+db.executemany("INSERT INTO orders VALUES (?)", [(n,) for n in range(1200)])
+db.commit()
+print("Loaded 1200 orders")
+"""
 PAST_RUNS: Final = """\
 dag_id,logical_date,start_date,end_date,state,operator
 nightly_load,2026-01-31T01:00:00Z,2026-01-31T01:00:02Z,2026-01-31T01:04:30Z,success,bash
