@@ -7,10 +7,21 @@ from collections.abc import Callable
 
 import structlog
 
-from engine.dispatch.dispatcher import dispatchers
+from engine.dispatch.dispatcher import Dispatcher, dispatchers
 from engine.dispatch.reactor import Reactor
 
 log = structlog.get_logger(__name__)
+
+
+class Dispatchers(dict[str, Dispatcher]):
+    """The dispatcher of each protocol, which is created when it is first looked up."""
+
+    def __init__(self, create: Callable[[str], Dispatcher]):
+        self._create = create
+
+    def __missing__(self, protocol: str) -> Dispatcher:
+        dispatcher = self[protocol] = self._create(protocol)
+        return dispatcher
 
 
 class ProtocolLoader:

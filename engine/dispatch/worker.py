@@ -9,47 +9,37 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
-from operator import attrgetter
+from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, cast
 
 import structlog
-from msgspec import structs
 
 from engine.core.clock import Clock
-from engine.core.containment import describe_error, report_item_failure
+from engine.core.containment import report_item_failure
 from engine.core.ids import ExecutionId, Instant
-from engine.core.registry import UnknownName
 from engine.core.supervisor import supervised_thread
 from engine.dispatch.dispatcher import (
     Dispatcher,
-    Ended,
     MakeDispatcher,
     Request,
     Unsendable,
     WorkerLimits,
     dispatchers,
-    result_of,
 )
-from engine.dispatch.fair_queue import FairQueue, QueuedAttempt
+from engine.dispatch.fair_queue import FairQueue
 from engine.dispatch.fault_injection import Fault, FaultInjector
 from engine.dispatch.guards.guard import Guards
 from engine.dispatch.hooks import DispatchHooks, NoHooks
-from engine.dispatch.protocol_loader import ProtocolLoader
+from engine.dispatch.intake import AttemptIntake
+from engine.dispatch.protocol_loader import Dispatchers, ProtocolLoader
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.response_capture import LOG_PROTOCOLS, with_capture
 from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
+from engine.dispatch.running import RunningAttempts
 from engine.dispatch.secrets.redactor import log_protocol_failure
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.secrets.substitution import SecretPending
 from engine.model.jobs.job import Job
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
-
-if TYPE_CHECKING:
-    from engine.dispatch.remote.dispatcher import RemoteDispatcher
-    from engine.dispatch.response_check import ResponseChecker
+from engine.model.runs.execution import AttemptResult, Execution
 
 log = structlog.get_logger(__name__)
 
@@ -73,20 +63,6 @@ OVERRUN_US = 5_000_000
 """Time past a job's timeout after which the worker aborts an attempt itself."""
 
 ABORT_S = 5.0
-
-_condition_of = attrgetter("job.spec.success_condition")
-_metrics_of = attrgetter("job.spec.metrics")
-
-
-class _Dispatchers(dict[str, Dispatcher]):
-    """The dispatcher of each protocol, which is created when it is first looked up."""
-
-    def __init__(self, create: Callable[[str], Dispatcher]):
-        self._create = create
-
-    def __missing__(self, protocol: str) -> Dispatcher:
-        dispatcher = self[protocol] = self._create(protocol)
-        return dispatcher
 
 
 class Worker:
@@ -127,7 +103,6 @@ class Worker:
         self._limits = limits
         self._clock = clock
         self._may_send = may_send
-        self._on_results = on_results
         self._on_unsent = on_unsent
         self._is_leased = is_leased
         self._own = own
@@ -138,14 +113,6 @@ class Worker:
             weight_of=weight_of,
             places=limits.in_flight_max,
         )
-        self._hooks = between or NoHooks()
-        self._awaiting: dict[ExecutionId, Request] = {}
-        """Attempts that wait for a hook, a secret or their protocol's import. They hold no slot."""
-        self._running: dict[AttemptKey, QueuedAttempt] = {}
-        self._cancelled: set[ExecutionId] = set()
-        self._being_checked: set[AttemptKey] = set()
-        """Finished attempts whose response is still being checked."""
-        self._checker: ResponseChecker | None = None
         self._starts = FIRST_STARTS
         self._next_check_us = 0
         self._since_us: Instant | None = None
@@ -154,8 +121,30 @@ class Worker:
         self.guards = Guards(self._waiting, self._reactor, clock)
         self._reports = ResultBuffer(clock, self._resolver, self.guards, on_results)
         self._fault_injector = FaultInjector(self._reactor, clock, on_held)
-        self._dispatchers = _Dispatchers(self._create_dispatcher)
+        self._dispatchers = Dispatchers(self._create_dispatcher)
         self._loader = ProtocolLoader(self._reactor)
+        hooks = between or NoHooks()
+        self._running = RunningAttempts(
+            reactor=self._reactor,
+            waiting=self._waiting,
+            dispatchers=self._dispatchers,
+            guards=self.guards,
+            reports=self._reports,
+            fault_injector=self._fault_injector,
+            hooks=hooks,
+            limits=limits,
+        )
+        self._intake = AttemptIntake(
+            reactor=self._reactor,
+            waiting=self._waiting,
+            running=self._running,
+            dispatchers=self._dispatchers,
+            loader=self._loader,
+            guards=self.guards,
+            reports=self._reports,
+            hooks=hooks,
+            on_results=on_results,
+        )
         self._stopping = threading.Event()
         self._aborting = threading.Event()
         self._thread = supervised_thread("dispatch", self._run, is_stopped=self._stopping.is_set)
@@ -165,7 +154,7 @@ class Worker:
     @property
     def in_flight(self) -> int:
         """Number of attempts that have been sent and have not finished."""
-        return len(self._running)
+        return len(self._running.attempts)
 
     @property
     def unreported(self) -> int:
@@ -175,7 +164,7 @@ class Worker:
     @property
     def queued(self) -> int:
         """Number of attempts that are waiting for a slot, the leader's lease or a secret."""
-        return len(self._waiting) + len(self._awaiting)
+        return len(self._waiting) + len(self._intake.awaiting)
 
     def is_queued(self, execution_id: ExecutionId) -> bool:
         """Return whether a run's attempt is waiting for a slot. Any thread may call this."""
@@ -202,10 +191,10 @@ class Worker:
         Once its result has been handed over, the receiver is responsible for the attempt.
         """
         return (
-            attempt in self._running
+            attempt in self._running.attempts
             or attempt in self._reports
             or attempt[0] in self._waiting
-            or attempt[0] in self._awaiting
+            or attempt[0] in self._intake.awaiting
             or self.guards.holds(attempt)
             or self._reactor.has_pending_calls
         )
@@ -234,11 +223,11 @@ class Worker:
 
     def submit(self, requests: Sequence[Request]) -> None:
         """Queue attempts to be sent. This never blocks."""
-        self._reactor.order(lambda: self._accept_requests(requests))
+        self._reactor.order(lambda: self._intake.accept(requests))
 
     def fail(self, request: Request, error: Exception) -> None:
         """Fail an attempt whose request could not be built. This never blocks."""
-        self._reactor.order(lambda: self._fail(request, error))
+        self._reactor.order(lambda: self._intake.fail(request, error))
 
     def expect(self, jobs: Sequence[Job]) -> None:
         """Prepare for jobs that are about to fire. This never blocks."""
@@ -259,7 +248,7 @@ class Worker:
     def forget(self) -> None:
         """Leave queued attempts and remote work to the next leader. Others are still reported."""
         self._reactor.order(self._return_unsent)
-        self._reactor.order(self._hand_over_remote_work)
+        self._reactor.order(self._running.hand_over_remote_work)
         self.inject_faults(())
 
     # ---- the worker's thread --------------------------------------------------------------------
@@ -270,26 +259,25 @@ class Worker:
                 self._run_once()
             except Exception as error:  # no backoff: it would delay the attempts of all jobs
                 report_item_failure("dispatch turn", type(error).__name__, error)
-            if self._stopping.is_set() and not self._running:
+            if self._stopping.is_set() and not self._running.attempts:
                 break
         self._reports.hand_over([], len(self._reports))
         for dispatcher in self._dispatchers.values():
             dispatcher.close()
-        if self._checker is not None:
-            self._checker.close()
+        self._running.close()
 
     def _run_once(self) -> None:
         self.iterations += 1
         self._reactor.run_pending_calls()
-        if self._cancelled:
-            self._abort_cancelled()
+        if self._running.cancelled:
+            self._running.abort_cancelled()
         refused = self._abort_overdue()
         awaits_lease = self._begin(refused)
         # Preparing can be slow, so it must not come between a lease check and its send.
         if self._expected and not (self._waiting.ready or self._reactor.has_calls_before_wait):
             self._prepare_expected_jobs()
         self._reactor.wait(0.0 if refused else self._wait_s(awaits_lease))
-        self._collect()
+        self._running.collect()
         is_time = self._reports.are_due(self._reactor.woke_us) or not self._can_begin(awaits_lease)
         self._reports.hand_over(refused, RESULTS_PER_TURN if is_time else 0)
 
@@ -308,95 +296,14 @@ class Worker:
         return self._waiting.ready and not awaits_lease and self._free_slots() > 0
 
     def _free_slots(self) -> int:
-        return self._limits.in_flight_max - len(self._running)
-
-    def _accept_requests(self, requests: Sequence[Request]) -> None:
-        has_hooks, direct = self._hooks.has_hooks(), []
-        if not (has_hooks or any(map(_condition_of, requests)) or any(map(_metrics_of, requests))):
-            self._enqueue(requests)
-            return
-        for request in requests:
-            try:
-                ready = with_capture(request, has_plugin=has_hooks and self._hooks.judges(request))
-                if has_hooks and self._hooks.prepares(ready):
-                    self._prepare(ready)
-                else:
-                    direct.append(ready)
-            except Exception as error:
-                self._awaiting.pop(request.execution.id, None)
-                self._fail(request, error)
-        self._enqueue(direct)
-
-    def _fail(self, request: Request, error: Exception) -> None:
-        """Fail an attempt that was not sent because of an unexpected error."""
-        report_item_failure("job", request.job.id, error)
-        self._on_results([self._reports.unsendable(request, error)])
-
-    def _prepare(self, request: Request) -> None:
-        """Hold an attempt while the dispatch hooks prepare its request."""
-        self._awaiting[request.execution.id] = request
-
-        def told(ready: Request | Unsendable) -> None:
-            self._reactor.order(lambda: self._resume_attempt(request, ready))
-
-        self._hooks.prepare(request, told)
-
-    def _enqueue(self, requests: Sequence[Request]) -> None:
-        for request in requests:
-            protocol = request.job.spec.protocol
-            try:
-                if protocol not in self._dispatchers and not self._loader.load(protocol):
-                    self._awaiting[request.execution.id] = request
-                    self._resume_attempt(request, request)
-                    continue
-                target = self._dispatchers[protocol].target(request)
-                if request.execution.lease is not None and request.is_tracking:
-                    self._track(request, target)
-                elif not request.execution.failures or not self.guards.defers_retry(
-                    target, request
-                ):
-                    self._waiting.add(request, target)
-            except UnknownName as error:
-                self._on_results([self._reports.unsendable(request, error)])
-            except Exception as error:
-                self._fail(request, error)
-
-    def _track(self, request: Request, target: str) -> None:
-        """Take over an attempt's remote work, or stop its work. This never starts any work."""
-        execution = request.execution
-        attempt = execution.id, execution.attempt
-        is_held = self._awaiting.pop(execution.id, None) is not None
-        if attempt in self._running and self._fault_injector.abort(request):
-            self._waiting.done(self._running.pop(attempt))
-            is_held = True
-        if attempt in self._running:
-            if execution.stop_reason:
-                self._remote_dispatcher(request).stop(request)
-        elif request.job.spec.has_remote_work:
-            self._waiting.add(request, target, is_urgent=True)
-        elif is_held or execution.id in self._waiting:  # otherwise it is reported or deferred
-            self._waiting.drop(execution.id)
-            self._on_results([self._reports.cancelled(request)])
+        return self._limits.in_flight_max - len(self._running.attempts)
 
     def _return_unsent(self) -> None:
-        unsent = [*self._waiting.requests(), *self._awaiting.values()]
+        unsent = [*self._waiting.requests(), *self._intake.awaiting.values()]
         self._expected.clear()
         self._waiting.clear()
-        self._awaiting.clear()
+        self._intake.awaiting.clear()
         self._on_unsent([request.execution for request in unsent + self.guards.forget()])
-
-    def _hand_over_remote_work(self) -> None:
-        for attempt, taken in tuple(self._running.items()):
-            request = taken.request
-            if request.job.spec.has_remote_work and self._remote_dispatcher(request).hand_over(
-                request
-            ):
-                self._fault_injector.abort(request)
-                self._being_checked.discard(attempt)
-                self._waiting.done(self._running.pop(attempt))
-
-    def _remote_dispatcher(self, request: Request) -> RemoteDispatcher[Any]:
-        return cast("RemoteDispatcher[Any]", self._dispatchers[request.job.spec.protocol])
 
     def _prepare_expected_jobs(self) -> None:
         for _ in range(min(PREPARED_JOBS_PER_TURN, len(self._expected))):
@@ -419,7 +326,7 @@ class Worker:
         """Return whether running attempts may send, such as after connecting or a redirect."""
         if self._may_send():
             return True
-        running = tuple(self._running)
+        running = tuple(self._running.attempts)
         return bool(running) and all(map(self._is_leased, running))
 
     def _begin(self, refused: list[AttemptResult]) -> bool:
@@ -449,13 +356,13 @@ class Worker:
                     self._dispatchers[spec.protocol].begin(taken.request)
             except SecretPending as awaited:
                 self._waiting.done(taken)
-                self._await(taken.request, awaited)
+                self._intake.await_secret(taken.request, awaited)
             except Unsendable as error:
                 self._waiting.done(taken)
                 refused.append(self._reports.unsendable(taken.request, error, taken.secrets))
             except Exception as error:
                 log_protocol_failure(request, error, taken.secrets)
-                self._abort(taken)
+                self._running.abort(taken)
                 reason = f"the protocol failed while sending: {type(error).__name__}: {error}"
                 refused.append(self._reports.failure_result(taken, reason))
             else:
@@ -464,104 +371,9 @@ class Worker:
                 # Precise enough, because the deadline is several seconds past the timeout.
                 taken.started_us = started_us
                 taken.until_us = monotonic_us + spec.timeout_us + OVERRUN_US
-                self._running[request.execution.id, request.execution.attempt] = taken
+                self._running.attempts[request.execution.id, request.execution.attempt] = taken
         self._starts = min(STARTS_PER_TURN, 2 * self._starts) if self._waiting else FIRST_STARTS
         return False
-
-    def _await(self, request: Request, awaited: SecretPending) -> None:
-        """Hold an attempt until its secret arrives, then queue it for a slot again."""
-        self._awaiting[request.execution.id] = request
-
-        def told(fault: str) -> None:
-            ready = Unsendable(fault) if fault else request
-            self._reactor.order(lambda: self._resume_attempt(request, ready))
-
-        awaited.then(told)
-
-    def _resume_attempt(self, request: Request, ready: Request | Unsendable) -> None:
-        if self._awaiting.get(request.execution.id) is not request:
-            return  # cancelled, or leadership was lost
-        if isinstance(ready, Unsendable):
-            self._on_results([self._reports.unsendable(request, ready)])
-        elif self._loader.load(protocol := ready.job.spec.protocol):
-            self._enqueue([ready])
-        else:
-            self._loader.call_when_loaded(protocol, partial(self._resume_attempt, request, ready))
-            return
-        self._awaiting.pop(request.execution.id, None)
-
-    def _collect(self) -> None:
-        """Collect finished attempts from all protocols and release their slots."""
-        for protocol, dispatcher in self._dispatchers.items():
-            try:
-                ended = dispatcher.collect()
-            except Exception:
-                log.exception(
-                    "protocol failed to collect results; its attempts will time out", name=protocol
-                )
-                continue
-            if ended:
-                self._take_ended(ended, protocol)
-        if injected := self._fault_injector.collect():
-            self._take_ended(injected)
-
-    def _take_ended(
-        self,
-        ended: Iterable[AttemptResult | Ended],
-        protocol: str = "",
-        *,
-        is_judged: bool = False,
-    ) -> None:
-        may_delay = protocol and self._fault_injector.has_faults
-        for finished in ended:
-            attempt = finished.execution_id, finished.attempt
-            taken = self._running.get(attempt)
-            if taken is None:
-                log.error("protocol reported an unknown attempt", name=protocol)
-                continue
-            result = finished
-            try:
-                if may_delay and self._fault_injector.delays(taken.request, finished):
-                    # The breaker counts the target's real result.
-                    self.guards.record_result(taken, result_of(finished))
-                    continue
-                needs_check = taken.request.checks_response
-                if protocol in LOG_PROTOCOLS:
-                    result = result_of(finished)
-                    needs_check |= result.has_cause_line
-                if needs_check and not is_judged:
-                    self._check_response(taken, result_of(result))
-                    continue
-            except Exception as error:
-                report_item_failure("job", taken.request.job.id, error)
-                self._being_checked.discard(attempt)
-                reason = f"the response could not be checked: {describe_error(error)}"
-                result = self._reports.failure_result(taken, reason)
-            self._reports.add(taken, result, self._reactor.woke_us)
-            del self._running[attempt]
-            self._waiting.done(taken)
-
-    def _check_response(self, taken: QueuedAttempt, result: AttemptResult) -> None:
-        """Hold an attempt until its response has been checked, or its cause compared."""
-        attempt = result.execution_id, result.attempt
-
-        def judged(result: AttemptResult) -> None:
-            # It may have timed out or been cancelled meanwhile.
-            if self._running.get(attempt) is taken and result.execution_id not in self._cancelled:
-                self._being_checked.remove(attempt)
-                self._take_ended([result], is_judged=True)
-
-        if self._checker is None:
-            from engine.dispatch.response_check import ResponseChecker  # few jobs need it
-
-            self._checker = ResponseChecker(self._hooks, self._limits)
-        self._being_checked.add(attempt)
-        self._checker.check(
-            taken.request,
-            result,
-            taken.secrets,
-            lambda checked: self._reactor.order(lambda: judged(checked)),
-        )
 
     def _abort_overdue(self) -> list[AttemptResult]:
         """Periodically abort attempts that overran their timeout, and update the queue's age."""
@@ -571,41 +383,9 @@ class Worker:
         self._next_check_us = now + OVERDUE_CHECK_INTERVAL_US
         self.guards.update()
         self._since_us = self._waiting.since_us()
-        overdue = [key for key, taken in self._running.items() if self._is_overdue(taken, now)]
-        results = []
-        for taken in [self._running.pop(key) for key in overdue]:
-            self._abort(taken)
-            reason = "the protocol did not end the attempt within the job's timeout"
-            ended = self._reports.failure_result(taken, reason, AttemptOutcome.TIMEOUT)
-            results.append(structs.replace(ended, started_us=taken.started_us))
-        return results
-
-    def _is_overdue(self, taken: QueuedAttempt, now_us: int) -> bool:
-        """Return whether an attempt has also used up the extra time that its protocol asks for."""
-        if taken.until_us > now_us:
-            return False
-        overrun_us = getattr(self._dispatchers[taken.request.job.spec.protocol], "overrun_us", None)
-        return overrun_us is None or bool(taken.until_us + overrun_us(taken.request) <= now_us)
+        return self._running.abort_overdue(now)
 
     def _cancel(self, execution_id: ExecutionId) -> None:
         self._waiting.drop(execution_id)
-        self._awaiting.pop(execution_id, None)
-        self._cancelled.add(execution_id)
-
-    def _abort_cancelled(self) -> None:
-        """Abort the running attempts of cancelled runs, with one scan however many there are."""
-        cancelled, self._cancelled = self._cancelled, set()
-        for attempt in [attempt for attempt in self._running if attempt[0] in cancelled]:
-            self._abort(self._running.pop(attempt))
-
-    def _abort(self, taken: QueuedAttempt) -> None:
-        """Make an attempt's protocol abort it, and release its slot even if that fails."""
-        attempt = taken.request.execution.id, taken.request.execution.attempt
-        try:
-            if attempt in self._being_checked:
-                self._being_checked.remove(attempt)
-            elif not self._fault_injector.abort(taken.request):
-                self._dispatchers[taken.request.job.spec.protocol].abort(taken.request)
-        except Exception as error:
-            log_protocol_failure(taken.request, error, taken.secrets)
-        self._waiting.done(taken)
+        self._intake.awaiting.pop(execution_id, None)
+        self._running.cancelled.add(execution_id)
