@@ -102,7 +102,7 @@ class CatchUp:
             failing = {task.name for task in self._supervisor.statuses() if task.is_failing}
             self._is_stalled = (
                 clock.monotonic_us() - advanced_us > STALL_US
-                or history.keeps_failing
+                or history.writer.keeps_failing
                 or "history-export" in failing
             )
         self._reached, self._is_stalled = index, False

@@ -174,7 +174,7 @@ class Control:
         gauges: dict[str, float] = {
             "chronos_history_rows": self.history.rows,
             "chronos_history_bytes": self.history.size_bytes,
-            "chronos_history_oldest_timestamp_seconds": (self.history.oldest_us or 0) / 1e6,
+            "chronos_history_oldest_timestamp_seconds": (self.history.writer.oldest_us or 0) / 1e6,
             "chronos_history_removed_rows": self.history.removed,
         }
         if expiry := self.health.certificate_expiry():

@@ -163,20 +163,20 @@ def storage_alarms(raft: RaftNode, history: History, lost: str, node_id: str) ->
             f"no snapshot can be written on {node_id}, so the log grows: {error}",
             node_id,
         )
-    for path in (*raft.quarantined_files, *history.quarantined_files):
+    for path in (*raft.quarantined_files, *history.connection.quarantined_files):
         yield Alarm(
             AlarmCode.FILE_QUARANTINED,
             f"a damaged file was quarantined on {node_id}, and its data is restored from peers: "
             f"{path}",
             str(path),
         )
-    if history.over:
+    if fatal_error := history.connection.fatal_error:
         yield Alarm(
             AlarmCode.HISTORY_UNAVAILABLE,
-            f"the history is unavailable until {node_id} restarts: {history.over}",
+            f"the history is unavailable until {node_id} restarts: {fatal_error}",
             node_id,
         )
-    elif history.keeps_failing:
+    elif history.writer.keeps_failing:
         yield (
             Alarm(
                 AlarmCode.HISTORY_WRITES_FAILING,

@@ -79,7 +79,7 @@ class HistoryFeed:
 
     def gap(self, held: int, through: int) -> None:
         """Fetch from a peer the history of the log entries (held, through], which were skipped."""
-        if self._history.is_single_node:
+        if self._history.connection.is_single_node:
             self.lost = f"{held + 1} to {through}"
             log.critical("the history lacks entries, and no other node has them", lost=self.lost)
             return

@@ -113,7 +113,9 @@ async def _run(config: Config) -> int:
         is_redundant = not any(event.is_set() for event in events)
         if node.raft.error:
             node.end_tasks()  # their commands would be refused until the node restarts
-        should_restart = node.raft.disk_failed or (node.history.over and not node.raft.error)
+        should_restart = node.raft.disk_failed or (
+            node.history.connection.fatal_error and not node.raft.error
+        )
         if should_restart:
             await _first_of(stop.wait(), wait_for_writable_disk(config.cluster.data_dir))
     if is_redundant:

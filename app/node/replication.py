@@ -122,7 +122,7 @@ class Replication:
             is_single_node=not others,
             retention=retention(config),
         )
-        self.history.on_over = on_over
+        self.history.connection.on_fatal_error = on_over
         self.queries = Queries(self.history)
         self.feed = HistoryFeed(
             self.history,
@@ -191,7 +191,9 @@ class Replication:
     def _on_membership(self, membership: Membership) -> None:
         names = {member.address: member.name for member in membership.members}
         self.view.roster = Roster(membership.voters, names if membership.version else {})
-        self.history.is_single_node = membership.voters == {self.config.cluster.raft.address}
+        self.history.connection.is_single_node = membership.voters == {
+            self.config.cluster.raft.address
+        }
 
     def note_use(self, name: str) -> None:
         """Record in the audit log that a secret stored on this machine was used."""

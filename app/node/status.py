@@ -52,10 +52,10 @@ def describe(
             "lag_entries": max(0, raft.applied_index - history.progress.watermark),
             "rows": history.rows,
             "bytes": history.size_bytes,
-            "oldest": rfc3339(history.oldest_us),
+            "oldest": rfc3339(history.writer.oldest_us),
             "retention": list(describe_retention(history.retention)),
             "backfilling": backfilling,
-            "fault": history.write_error,
+            "fault": history.writer.write_error,
         },
     }
 

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 SECONDS = 10
 CALLS_PER_SECOND = {
     "engine.raft.pysync.status.observe": 12,  # Raft's ticks
-    "engine.history.store.History._commit": 0.7,
+    "engine.history.writer.HistoryWriter._commit": 0.7,
     "engine.history.export.exporter.Exporter.run_once": 0.4,
     "engine.dispatch.reactor.Reactor.wait": 7,
     "uvicorn.server.Server.on_tick": 1.5,

@@ -96,15 +96,15 @@ def test_a_commit_that_raises_after_succeeding_is_not_repeated(
                 raise duckdb.IOException("No space left on device")
             return result
 
-    new_cursor = failing._new_cursor
-    monkeypatch.setattr(failing, "_new_cursor", lambda: Failing(new_cursor()))
+    new_cursor = failing.connection.new_cursor
+    monkeypatch.setattr(failing.connection, "new_cursor", lambda: Failing(new_cursor()))
     for history in (healthy, failing):
         for entry in story():
             history.project(entry)
         assert history.wait_for(12, 120)
     assert failed
     assert content_hash(failing, 12) == content_hash(healthy, 12)
-    assert (failing.rows, failing.lag, failing.write_error) == (healthy.rows, 0, "")
+    assert (failing.rows, failing.lag, failing.writer.write_error) == (healthy.rows, 0, "")
 
 
 def test_rows_do_not_depend_on_how_entries_are_batched(open_history: Open) -> None:
@@ -347,7 +347,7 @@ def test_an_entry_that_cannot_be_written_stays_pending_and_is_logged(
     entry = committed(1, "RecordExecutions", bad, end)
     history.project(entry)
     assert not history.wait_for(1, 1.0)
-    assert history.write_error
+    assert history.writer.write_error
     assert history.lag == 1
     assert "not in the history yet" in caplog.text
     history.stop()

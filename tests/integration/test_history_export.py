@@ -187,7 +187,7 @@ def test_the_job_export_yields_to_pending_runs_once(history: History) -> None:
     jobs, clock, exporter = exported_once(history)
     jobs.changes = 2
     clock.gone_us = 60_000_000
-    with history._writing:  # keeps new entries pending
+    with history.writer._writing:  # keeps new entries pending
         history.project(begun(1))
         exporter.run_once()
         assert jobs.asked == 1

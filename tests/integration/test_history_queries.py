@@ -419,13 +419,13 @@ def test_many_imports_are_written_in_groups_of_bounded_size(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sizes: list[int] = []
-    commit = history._commit
+    commit = history.writer._commit
 
     def watched(batches: Any, upto: int, *erased: Any) -> None:
         sizes.append(sum(batch.num_rows for batch in batches.values()))
         commit(batches, upto, *erased)
 
-    monkeypatch.setattr(history, "_commit", watched)
+    monkeypatch.setattr(history.writer, "_commit", watched)
     for index in range(1, 41):
         runs = [run(index * 1_000 + number) for number in range(1_000)]
         command = batch("big", *runs)

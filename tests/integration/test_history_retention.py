@@ -126,7 +126,7 @@ def test_old_runs_are_removed_from_tables_files_and_derived_data(
     stores: Any, tmp_path: Path
 ) -> None:
     history, exporter = stores(Retention(days=3, archive=tmp_path / "archive"))
-    assert history.oldest_us == NOON
+    assert history.writer.oldest_us == NOON
     before = {table: stored(history, table) for table in TABLES}
     rows = history.rows
     assert exporter.prune() == 2 * 6 * len(JOBS)
@@ -136,7 +136,7 @@ def test_old_runs_are_removed_from_tables_files_and_derived_data(
         assert read(history.export_dir, table) == retained
         assert sorted([*read(tmp_path / "archive", table), *retained]) == before[table]
     assert derived_runs(history) == (4 * len(JOBS), 4 * len(JOBS))
-    assert history.oldest_us == NOON + (DAYS - 4) * DAY_US
+    assert history.writer.oldest_us == NOON + (DAYS - 4) * DAY_US
     assert history.rows == rows - 2 * 6 * len(JOBS)
     assert len(Queries(history).versions("job_1")) == 1, "versions of jobs stay"
     assert exporter.prune() == 0

@@ -86,11 +86,11 @@ def test_an_export_round_takes_one_statement_per_table_with_new_rows(history: Hi
 
 def test_commits_reuse_one_cursor_and_its_views(history: History) -> None:
     record_run(history, 1)
-    assert history._inserter is not None
+    assert history.writer._inserter is not None
     statements: list[str] = []
-    cursor = history._inserter.cursor
+    cursor = history.writer._inserter.cursor
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(history._inserter, "cursor", RecordingCursor(cursor, statements))
+        patch.setattr(history.writer._inserter, "cursor", RecordingCursor(cursor, statements))
         record_run(history, 2)
     assert [text.split()[0] for text in statements] == ["BEGIN", *["INSERT"] * 3, "COMMIT"]
 
@@ -99,9 +99,9 @@ def test_cached_blocks_are_released_unless_a_query_is_running(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def write_and_measure(index: int) -> tuple[int, str]:
-        history._block_cache._due_us = 0
+        history.connection.block_cache._due_us = 0
         record_run(history, index)
-        with history._writing, history._cursor() as db:
+        with history.writer._writing, history.connection.cursor() as db:
             return db.execute(
                 "SELECT memory_usage_bytes, current_setting('memory_limit') FROM duckdb_memory() "
                 "WHERE tag = 'BASE_TABLE'"

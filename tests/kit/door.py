@@ -317,7 +317,7 @@ class Door:
                 "lag_entries": 0,
                 "rows": self.history.rows,
                 "backfilling": False,
-                "fault": self.history.write_error,
+                "fault": self.history.writer.write_error,
             },
         }
 

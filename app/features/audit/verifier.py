@@ -175,7 +175,7 @@ class AuditVerifier:
     def _inputs(self) -> object:
         """Return a value that changes with the records, the nodes' reports or the leader."""
         view, progress = self._store.view, self._history.progress
-        records = progress.last_indexes[AUDIT.name], progress.revision, self._history.imports
+        records = progress.last_indexes[AUDIT.name], progress.revision, self._history.writer.imports
         return records, view.audit_head, dict(view.audit_checks()), self._epoch(), self._level()
 
     async def verify(self) -> bool:
@@ -183,7 +183,7 @@ class AuditVerifier:
 
         Returns False if there is no result yet.
         """
-        if (imports := self._history.imports) != self._imports:
+        if (imports := self._history.writer.imports) != self._imports:
             # Rows imported from a peer may reflect an erasure that this node's log has not reached
             # yet.
             await self._store.propose(Barrier(), actor=self._node)
@@ -248,7 +248,7 @@ class AuditVerifier:
         is_complete = scan.step(grown)
         while is_thorough and not is_complete:
             is_complete = scan.step(grown)
-        if self._history.imports != self._imports:
+        if self._history.writer.imports != self._imports:
             return None
         if is_complete:
             self._scanned = scan

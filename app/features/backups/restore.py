@@ -101,7 +101,7 @@ def restore(
         if not history.wait_for(reached.entry, HISTORY_TIMEOUT_S):
             raise CorruptData(
                 "the restored run history could not be written to disk: "
-                f"{history.write_error or 'the write timed out'}"
+                f"{history.writer.write_error or 'the write timed out'}"
             )
         if erased := replica.view.erased_names():
             history.forget(erased)  # the backed-up rows may predate the erasure

@@ -33,7 +33,7 @@ def create_fault_hooks(
         stress=StressProcesses(),
         hand_over=partial(raft.transfer, None),
     )
-    history.before_write = partial(apply_disk_fault, seams.write_s)
+    history.writer.before_write = partial(apply_disk_fault, seams.write_s)
     return seams
 
 

@@ -89,7 +89,7 @@ def test_runs_with_more_values_than_fit_in_memory_end_in_a_row(small_history, en
     history = small_history
     for index in range(1, entries + 1):
         history.project(large_runs_end(index, 80 // entries))
-        assert history.wait_for(index, 60), history.write_error
+        assert history.wait_for(index, 60), history.writer.write_error
     compact(history)
     history.stop()
     history.start()
@@ -111,7 +111,7 @@ def test_runs_with_more_values_than_fit_in_memory_end_in_a_row(small_history, en
 def test_an_interrupted_write_of_large_values_leaves_no_duplicates(small_history, monkeypatch):
     history, entry = small_history, large_runs_end(1, 6)
     with monkeypatch.context() as patch:
-        patch.setattr(history, "_commit", None)
+        patch.setattr(history.writer, "_commit", None)
         history.project(entry)
         history.stop()
     history.start()  # the entry is still queued

@@ -262,7 +262,7 @@ async def test_a_history_that_stays_behind_gives_no_verdict(
     await leader.add_job()
     await leader.start()
     monkeypatch.setattr(experiments, "HISTORY_WAIT_S", 0)
-    monkeypatch.setattr(leader.door.history, "before_write", refuse)
+    monkeypatch.setattr(leader.door.history.writer, "before_write", refuse)
     leader.tick(4, FAILED)
     assert (await leader.result(60))[0] == "running"
     reason = "the history of n1 has not caught up, so runs may be missing"

@@ -253,7 +253,7 @@ async def test_request_with_an_evicted_idempotency_key_waits_for_the_history(
     await client.post("/api/v1/jobs", json=JOB)
     url, once = "/api/v1/jobs/default/nightly/trigger", {"Idempotency-Key": "once"}
     first = await client.post(url, headers=once)
-    with door.history._writing:
+    with door.history.writer._writing:
         run_all(door)
         for number in range(few_remembered_requests):
             door.store.apply(Barrier(), request_id=f"r{number}")
