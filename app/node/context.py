@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from app.auth.callers import Callers
     from app.auth.owners import Owners
     from app.config.node import Config
+    from app.node.control_interface import NodeControl
     from app.node.dispatch import Dispatch
     from app.node.hooks import NodeHooks
     from app.node.keyring import Keyring
     from app.node.leader_calls import LeaderClient
     from app.node.peers import Peers
     from app.node.replication import Replication
-    from app.node.services import NodeControl
     from app.node.task_monitor import TaskMonitor
     from app.writes.gate import Gate
     from engine.core.clock import Clock

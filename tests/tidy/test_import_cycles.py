@@ -1,12 +1,12 @@
-"""The engine's modules have no import cycles, even in functions or under `TYPE_CHECKING`."""
+"""The source has no import cycles, even in functions or under `TYPE_CHECKING`."""
 
 from graphlib import TopologicalSorter
 
 import grimp
 
 
-def test_engine_has_no_import_cycles() -> None:
-    graph = grimp.build_graph("engine", cache_dir=None)
+def test_source_has_no_import_cycles() -> None:
+    graph = grimp.build_graph("engine", "analytics", "app", "pages", cache_dir=None)
     imports = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
     TopologicalSorter(imports).prepare()  # raises CycleError, which lists the modules
 

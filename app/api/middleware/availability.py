@@ -15,7 +15,7 @@ from app.api.problems import failure
 from engine.core.errors import Problem
 
 if TYPE_CHECKING:
-    from app.node.services import NodeControl
+    from app.node.control_interface import NodeControl
 
 REFUSAL: Final = "chronos.unavailable"
 """Key in a diagnostic request's scope for the response that replaces a 401."""

@@ -13,7 +13,8 @@ import structlog
 
 from app.features.notifications import may_be_alertmanager
 from app.features.notifications.channels.alertmanager import send_incidents
-from app.features.notifications.sending import NotificationContent, Sender, Undelivered
+from app.features.notifications.sender import Sender
+from app.features.notifications.sending import NotificationContent, Undelivered
 from app.features.notifications.wiring import sender
 from app.node.context import NodeContext
 from engine.core.clock import SECOND_US, Clock

@@ -21,7 +21,8 @@ from app.features.notifications.prior_changes import changes_before
 from app.features.notifications.rendering import incident_document
 from app.features.notifications.schemas import Incident as IncidentShape
 from app.features.notifications.schemas import Incidents, Sent, SentMessage, UnsavedChannel
-from app.features.notifications.sending import Sender, Undelivered
+from app.features.notifications.sender import Sender
+from app.features.notifications.sending import Undelivered
 from app.features.notifications.unsaved_channel import UnsavedChannelSender
 from app.features.notifications.wiring import sender
 from app.features.notifications.writes import IncidentWrites

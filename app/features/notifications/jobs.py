@@ -8,7 +8,8 @@ from typing import Final
 
 import msgspec
 
-from app.features.notifications.sending import NotificationContent, Sender, Undelivered
+from app.features.notifications.sender import Sender
+from app.features.notifications.sending import NotificationContent, Undelivered
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import MakeDispatcher, MaySend, Request, WorkerLimits
 from engine.dispatch.looped import AsyncDispatcher

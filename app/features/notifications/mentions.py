@@ -14,12 +14,8 @@ import structlog
 from msgspec import structs
 
 from app.features.collaboration.writes import WAITING, comments_of
-from app.features.notifications.sending import (
-    NotificationContent,
-    Sender,
-    Undelivered,
-    console_page_url,
-)
+from app.features.notifications.sender import Sender
+from app.features.notifications.sending import NotificationContent, Undelivered, console_page_url
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from app.features.notifications.sender import Sender
 from app.features.notifications.sending import (
     NotificationContent,
-    Sender,
     Undelivered,
     backend_for,
     sensitive_parts,

@@ -12,7 +12,7 @@ from app.features.notifications.fallback import FallbackNotifier
 from app.features.notifications.jobs import notification_protocol
 from app.features.notifications.mentions import MentionNotifier
 from app.features.notifications.notifier import Notifier
-from app.features.notifications.sending import Sender
+from app.features.notifications.sender import Sender
 from app.node.context import NodeContext
 from app.writes.policies import add_warning
 from engine.core.alarms import Alarm

@@ -125,7 +125,7 @@ class ReportGenerator:
         from app.features.reports.named_queries import run_named_query  # only extensions need it
 
         self.has_rows = True
-        return kinds.get(name).write(partial(run_named_query, self), self._parameters)
+        return kinds.get(name).write(partial(run_named_query, self.run), self._parameters)
 
     def run(self, query: Query, arguments: Mapping[str, Any], sql: str = "") -> QueryResult:
         """Run a saved query, or `sql` that contains it, over the report's rows. Times are local."""

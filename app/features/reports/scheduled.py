@@ -22,7 +22,7 @@ from app.features.notifications.sending import (
 from app.features.notifications.wiring import sender
 from app.features.reports.definitions import Definition, default_period, find_definition
 from app.features.reports.generation import ReportGenerator
-from app.features.reports.wiring import reporter
+from app.features.reports.reporter import Reporter
 from app.node.api_services import create_services
 from app.node.context import NodeContext
 from app.node.keyring import Keyring, KeyringError
@@ -98,7 +98,9 @@ def parameters_of(
     )
 
 
-def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> tuple[str, str]:
+def run_report_job(
+    node: NodeContext, reporter: Reporter, request: Request, started_us: Instant
+) -> tuple[str, str]:
     """Generate and send a run's report. Return the response to store, and a warning or "".
 
     Raises:
@@ -136,9 +138,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     if warning and channel and not is_sent:  # the failed tile might have had rows
         raise ChronosError(f"{warning} Generate {order.kind} on demand to see why.")
     if is_sent:
-        rendered = node.get(reporter).draw(
-            namespaces, report, order.format, seconds_max=seconds_left()
-        )
+        rendered = reporter.draw(namespaces, report, order.format, seconds_max=seconds_left())
         file = Attachment(
             file_name(order.kind, parameters.until_us, rendered.suffix),
             rendered.media,

@@ -26,7 +26,7 @@ def reporter(node: NodeContext) -> Reporter:
 def _run_report_job(node: NodeContext, request: Request, started_us: Instant) -> tuple[str, str]:
     from app.features.reports.scheduled import run_report_job  # not at start-up
 
-    return run_report_job(node, request, started_us)
+    return run_report_job(node, node.get(reporter), request, started_us)
 
 
 async def _check_reports(node: NodeContext, documents: Sequence[ValidatedResource]) -> None:

@@ -6,19 +6,16 @@ import asyncio
 import json
 import threading
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from numbers import Number
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
 from .memory import Answer, Memory
-
-if TYPE_CHECKING:
-    from .reports import Reports
 
 RESPONSE_KEPT: Final = 4096
 """How many bytes of a response a node stores by default."""
@@ -70,6 +67,20 @@ class Outcome(NamedTuple):
     error: str = ""
 
 
+class _Reporter(Protocol):
+    """What a run needs of `reports.Reports`, which sends its log and result to Chronos."""
+
+    def follow(self, run: Run) -> None: ...
+
+    def wake(self) -> None: ...
+
+    def log_now(self, run: Run, lines: Sequence[str]) -> None: ...
+
+    def complete_now(
+        self, run: Run, lines: Sequence[str], outcome: Outcome, status: int
+    ) -> None: ...
+
+
 class Run:
     """One run of a job.
 
@@ -91,7 +102,7 @@ class Run:
         traceback: that of the exception that failed the run, which is also in its log.
     """
 
-    def __init__(self, call: Call, memory: Memory, reports: Reports, body: bytes = b""):
+    def __init__(self, call: Call, memory: Memory, reports: _Reporter, body: bytes = b""):
         self.id = call.id
         self.job = call.job
         self.attempt = call.attempt

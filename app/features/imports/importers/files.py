@@ -8,11 +8,9 @@ import posixpath
 import tarfile
 import zipfile
 import zlib
-from collections.abc import Collection, Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
 
-from app.features.imports.importers.unrendered import find_unrendered
-from app.formats.document import parse
 from app.formats.text import decode
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
@@ -79,50 +77,6 @@ def unpack_files(data: bytes, name: str) -> list[ImportFile]:
 def files_with_suffix(files: Sequence[ImportFile], *endings: str) -> list[ImportFile]:
     """Return the files with one of these suffixes. A lone file is accepted with any name."""
     return [file for file in files if len(files) == 1 or file.name.endswith(endings)]
-
-
-def documents_of(
-    files: Sequence[ImportFile], encoding: str, text_fields: Collection[str]
-) -> Iterator[Any]:
-    """Yield the YAML or JSON documents in the files, in order, flattening top-level lists.
-
-    In an archive, files with other extensions are skipped.
-
-    Raises:
-        InvalidDocument: a file cannot be parsed, or its own tool must evaluate it first.
-    """
-    if unrendered := find_unrendered(files):
-        raise InvalidDocument([unrendered.problem])
-    for file in files_with_suffix(files, ".yaml", ".yml", ".json"):
-        for document in parse_file(file, encoding, text_fields):
-            yield from document if isinstance(document, list) else [document]
-
-
-def parse_file(file: ImportFile, encoding: str, text_fields: Collection[str]) -> list[Any]:
-    """Return the YAML or JSON documents in one file.
-
-    `text_fields` are the fields that the importer uses as text, in which YAML must not turn `007`
-    into 7 or `yes` into true.
-
-    Raises:
-        InvalidDocument: the file is only a link, is neither YAML nor JSON, or is nested too deeply.
-    """
-    if file.link:
-        raise InvalidDocument([Problem(file.name, describe_link(file.link), LINK_HINT)])
-    documents = level = parse(
-        file.text(encoding), file.name, allow_ambiguous=True, text_fields=text_fields
-    )
-    for _ in range(limits.IMPORT_DEPTH.maximum + 1):
-        level = [
-            child
-            for value in level
-            if isinstance(value, dict | list)
-            for child in (value.values() if isinstance(value, dict) else value)
-        ]
-        if not level:
-            return documents
-    reason = f"is nested more than {limits.IMPORT_DEPTH.amount} deep"
-    raise InvalidDocument([Problem(file.name, reason, "check that it is an unmodified export")])
 
 
 def describe_link(target: str) -> str:

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from app.features.imports.importers.files import ImportFile
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument, Problem
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from app.features.imports.importers.files import ImportFile
 
 HELM_EXPRESSION: Final = re.compile(
     r"\{\{[^{}\n]{0,200}(?:\.(?:Values|Release|Chart|Capabilities)\b|\binclude \")"

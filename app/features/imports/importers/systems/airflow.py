@@ -9,7 +9,8 @@ from typing import Any, Final
 from app.features.imports.importers.airflow_graph import TaskGraph, steps_of
 from app.features.imports.importers.airflow_tasks import NO_TIMEOUT, Task
 from app.features.imports.importers.airflow_timetables import Timetable, timetables_of
-from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     Importer,
     ImportOptions,

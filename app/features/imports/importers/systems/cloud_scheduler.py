@@ -13,7 +13,8 @@ from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 from app.features.imports.importers.app_engine_schedules import convert_schedule
-from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     Importer,
     ImportOptions,

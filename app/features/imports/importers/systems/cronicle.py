@@ -11,7 +11,8 @@ from typing import Final
 
 from app.features.imports.importers.attempts import retry_policy_of, timeout_of, timeout_remarks
 from app.features.imports.importers.content_type import content_type_differences
-from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.oncalendar import (
     YEARS,

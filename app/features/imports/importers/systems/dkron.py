@@ -17,7 +17,8 @@ from app.features.imports.importers.attempts import (
     timeout_remarks,
 )
 from app.features.imports.importers.content_type import content_type_differences
-from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.scripts import ENVIRONMENT_REMARK, environment_of
 from app.features.imports.importers.source_fields import SourceFields

@@ -9,7 +9,8 @@ from typing import Final
 
 from app.features.imports.importers.aws import UnsupportedTarget, convert_aws_target
 from app.features.imports.importers.delays import window_of
-from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     Importer,
     ImportOptions,

@@ -10,7 +10,8 @@ from itertools import pairwise
 from pathlib import PurePosixPath
 from typing import Any, Final
 
-from app.features.imports.importers.files import ImportFile, files_with_suffix, parse_file
+from app.features.imports.importers.documents import parse_file
+from app.features.imports.importers.files import ImportFile, files_with_suffix
 from app.features.imports.importers.importer import (
     Importer,
     ImportOptions,

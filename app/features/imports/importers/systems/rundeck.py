@@ -14,7 +14,8 @@ from app.features.imports.importers.attempts import (
     timeout_of,
     timeout_remarks,
 )
-from app.features.imports.importers.files import ImportFile, documents_of, files_with_suffix
+from app.features.imports.importers.documents import documents_of
+from app.features.imports.importers.files import ImportFile, files_with_suffix
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.rundeck.context import FALSE, JobContext, is_true, text_of
 from app.features.imports.importers.rundeck.steps import (
