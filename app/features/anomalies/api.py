@@ -4,31 +4,17 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import replace
-from itertools import takewhile
-from typing import TYPE_CHECKING, Annotated, Final, Literal, cast
+from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import msgspec
-import numpy as np
 from fastapi import Depends, Query
-from numpy.typing import NDArray
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed
+from analytics.anomaly_detection import RUNS_MAX
 from analytics.anomaly_groups import by_group, combined
 from analytics.feedback import HARMS, AnomalyType, anomaly_type, can_repeat, count_feedback, harm
 from analytics.findings import ANALYST
-from analytics.models.detector import (
-    METRIC_DETECTORS,
-    SUSTAINED_DETECTORS,
-    current_name,
-    detectors,
-    examined_series,
-    lookback_runs,
-)
-from analytics.models.detector import judge as judge_runs
-from analytics.models.runs import Runs
 from app.api import body
 from app.api.deps import (
     Cursor,
@@ -43,11 +29,12 @@ from app.api.deps import (
     services_of,
 )
 from app.api.envelope import errors, json_body
-from app.api.job_lookup import find_job, find_job_id
+from app.api.job_lookup import find_job_id
 from app.api.paging import page_of
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.anomalies.affected_runs import affected_runs
+from app.features.anomalies.documents import group_document
 from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.reporting import is_orphaned
 from app.features.anomalies.schemas import (
@@ -59,22 +46,15 @@ from app.features.anomalies.schemas import (
     FeedbackName,
     FeedbackSummary,
     Findings,
-    Signal,
-    Verdict,
 )
 from app.features.anomalies.schemas import Finding as FindingShape
+from app.features.anomalies.scoring import score_runs
 from app.features.anomalies.wiring import anomaly_monitor
-from app.writes.job_refs import lookup_job
-from engine.core.clock import HOUR_US, rfc3339
 from engine.core.english import counted
 from engine.core.errors import ChronosError
 from engine.core.extras import missing_extra
-from engine.core.ids import qualified_ref
-from engine.core.registry import UnknownName
 from engine.guard.caller import access_of
-from engine.history.readable import Ended
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
-from engine.model.jobs.job import Job
 from engine.state.messages.findings import ChangeFinding, GiveFeedback
 from engine.state.rules.findings import ANOMALY_RETENTION_US
 
@@ -166,7 +146,7 @@ async def list_findings(
     order = {"newest": _newest_first, "longest": _longest_first, "harm": _most_harmful_first}[sort]
     page, following = page_of(matching, order, limit, cursor, offset)
     page_documents = [
-        _group_document(services, groups.get(finding.id, [finding])) for finding in page
+        group_document(services, groups.get(finding.id, [finding])) for finding in page
     ]
     return fetched(
         request, {"findings": page_documents, "total": len(matching), "next_cursor": following}
@@ -185,61 +165,6 @@ def _longest_first(finding: Finding) -> tuple[int | str, ...]:
 def _most_harmful_first(finding: Finding) -> tuple[int | str, ...]:
     is_resolved, *rest = _longest_first(finding)
     return is_resolved, HARMS.index(harm(finding)), *rest
-
-
-def finding_document(finding: Finding, job: Job | None) -> FindingShape:
-    """Return an anomaly's API representation."""
-    title, explanation = describe_detector(finding.detector, finding.metric)
-    return {
-        "id": finding.id,
-        "job_id": finding.job_id,
-        "job_name": job.name if job else finding.job_name,
-        "namespace": job.namespace if job else finding.namespace,
-        "imported": job is None,
-        "timezone": job.spec.timezone if job else "",
-        "detector": finding.detector,
-        "title": title,
-        "explanation": explanation,
-        "type": anomaly_type(finding),
-        "metric": finding.metric,
-        "harm": harm(finding),
-        "signal": cast("Signal", finding.signal),
-        "state": finding.state.value,
-        "first_at": rfc3339(finding.first_us),
-        "last_at": rfc3339(finding.last_us),
-        "runs": finding.runs,
-        "score": finding.score,
-        "value": finding.value,
-        "low": finding.low,
-        "high": finding.high,
-        "unit": finding.unit,
-        "execution_id": finding.execution_id,
-        "evidence": finding.evidence,
-        "by": finding.by,
-        "note": finding.note,
-        "feedback": finding.feedback.value if finding.feedback else None,
-        "repeats": finding.repeats.value if finding.repeats else None,
-        "group_id": finding.group,
-        "members": [],
-    }
-
-
-def _group_document(services: Services, members: Sequence[Finding]) -> FindingShape:
-    """Return the API representation of a group, or of a single anomaly."""
-    finding = combined(members)
-    document = finding_document(finding, services.view.job(finding.job_id))
-    document["members"] = [
-        {
-            "id": member.id,
-            "job_id": member.job_id,
-            "job_name": job.name if (job := services.view.job(member.job_id)) else member.job_name,
-            "state": member.state.value,
-            "evidence": member.evidence,
-        }
-        for member in members
-        if len(members) > 1
-    ]
-    return document
 
 
 @router.get("/findings/-/analysis")
@@ -351,7 +276,7 @@ async def list_anomaly_runs(request: Request, finding_id: str) -> Reply[AnomalyR
 
 def _finding_by_id(request: Request, finding_id: str) -> FindingShape:
     services = services_of(request)
-    return _group_document(services, _find_members(services, finding_id))
+    return group_document(services, _find_members(services, finding_id))
 
 
 def _find_members(services: Services, finding_id: str) -> list[Finding]:
@@ -456,110 +381,5 @@ async def job_anomalies(
     services, until_us = services_of(request), instant(until, "until") if until else None
     return fetched(
         request,
-        await run_in_threadpool(_anomalies, services, ref, detector, runs, metric, until_us),
+        await run_in_threadpool(score_runs, services, ref, detector, runs, metric, until_us),
     )
-
-
-def _anomalies(
-    services: Services, ref: str, name: str | None, most: int, metric: str, until_us: int | None
-) -> Anomalies:
-    queries, job = services.queries, lookup_job(services.view, ref)
-    imported = None if job else queries.imported_job(qualified_ref(ref))
-    if imported is None:
-        job = find_job(services, ref)
-    subject = job or imported
-    assert subject is not None  # find_job raises if the job is unknown
-    job_id, zone = subject.id, job.spec.timezone if job else "UTC"
-    name = current_name(name or "duration_outlier")
-    try:
-        chosen = detectors.get(name)
-    except UnknownName as error:
-        raise invalid("detector", str(error), "omit it to use duration_outlier") from None
-    names = [known for known in detectors.names() if known in METRIC_DETECTORS or not metric]
-    if name not in names:
-        raise invalid("detector", f"{name} does not examine metrics", "use " + " or ".join(names))
-    by_hour = name in SUSTAINED_DETECTORS
-    count = max(most, lookback_runs(name) if by_hour else runs_needed())
-    if by_hour and until_us is not None:  # the query of hours always returns the latest ones
-        count += max(0, services.clock.now_us() - until_us) // HOUR_US
-    if metric:
-        table = queries.job_metrics(
-            job_id, count, by_hour=by_hour, metric=metric, until_us=until_us
-        )
-    else:
-        table = queries.runs_of_jobs(
-            [job_id], count, Ended(None, until_us), by_hour=by_hour, scheduled_only=False
-        )
-    past = replace(Runs.of_table(table, zone), metric=metric)
-    if by_hour and until_us is not None:
-        past = past.only(past.at_us <= until_us)
-    if job and not by_hour:
-        past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
-    # Of a job's scheduled and event runs, show the series that was unusual most recently.
-    scored = [(series, judge_runs(name, series)) for series in examined_series(name, past)]
-    past, judged = max(scored, key=lambda pair: pair[0].at_us[pair[1].flagged].max(initial=0))
-    run_count, judged = len(past), judged.only(slice(-most, None))
-    past = past.only(slice(-most, None))
-    flagged = judged.flagged
-    job_findings = [finding for finding in services.view.findings() if finding.job_id == job_id]
-    return {
-        "job_id": job_id,
-        "detector": name,
-        "metric": metric,
-        "unit": judged.unit,
-        "least": chosen.least,
-        "enough": run_count >= chosen.least and bool(np.isfinite(judged.high).any()),
-        "verdict": _summarize_flags(flagged),
-        "detectors": [
-            {
-                "name": detector_name,
-                "title": describe_detector(detector_name, metric)[0],
-                "explanation": describe_detector(detector_name, metric)[1],
-                "signal": detectors.get(detector_name).signal.value,
-                "watching": True,
-            }
-            for detector_name in names
-        ],
-        "back_tests": [],
-        "runs": [
-            {
-                "execution_id": str(past.ids[index]),
-                "scheduled_time": rfc3339(int(past.at_us[index])),
-                "duration_ms": None if metric else _finite_or_none(past.duration_ms[index]),
-                "measured": _finite_or_none(past.duration_ms[index]),
-                "value": _finite_or_none(judged.value[index]),
-                "expected": _finite_or_none(judged.expected[index]),
-                "low": _finite_or_none(judged.low[index]),
-                "high": _finite_or_none(judged.high[index]),
-                "score": _finite_or_none(judged.score[index]),
-                "flagged": bool(flagged[index]),
-                "failed": bool(past.failed[index]),
-            }
-            for index in range(len(past))
-        ],
-        "deploys": [
-            {
-                "version": int(past.version[index]),
-                "scheduled_time": rfc3339(int(past.at_us[index])),
-            }
-            for index in np.flatnonzero(np.diff(past.version)) + 1
-        ],
-        "job_name": subject.name,
-        "namespace": subject.namespace,
-        "imported": job is None,
-        "timezone": job.spec.timezone if job else "",
-        "findings": [finding_document(finding, job) for finding in reversed(job_findings)],
-    }
-
-
-def _summarize_flags(flagged: NDArray[np.bool_]) -> Verdict:
-    """Summarize how many runs were unusual, in total and at the end. Input is oldest first."""
-    unusual, latest = int(flagged.sum()), sum(1 for _ in takewhile(bool, flagged[::-1]))
-    summary = f"{unusual} of {len(flagged)} runs were outside the expected range"
-    if latest:
-        summary += f", including the latest {latest}" if latest > 1 else ", including the latest"
-    return {"unusual": unusual, "latest": latest, "words": summary}
-
-
-def _finite_or_none(value: float) -> float | None:
-    return float(value) if np.isfinite(value) else None

@@ -59,10 +59,10 @@ from engine.core.errors import NotReady, Problem
 from engine.history.queries.job_patterns import usual_duration_ms
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import run_of
-from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Document
 from engine.model.runs.change import differences
 from engine.model.runs.execution import Status
+from engine.model.runs.execution_document import execution_document
 from engine.model.runs.sealed import shown_inputs
 from engine.model.runs.trace_context import TRACEPARENT
 

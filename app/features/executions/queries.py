@@ -22,10 +22,10 @@ from app.features.executions.schemas import (
 )
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag
 from engine.model.runs.execution import Execution, Status
+from engine.model.runs.execution_document import execution_document
 from engine.model.workflows.workflow import is_step
 
 if TYPE_CHECKING:

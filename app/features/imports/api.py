@@ -17,14 +17,23 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.imports.checks import (
+    can_run_commands,
+    connection_problems,
+    find_obstacle,
+    login_user,
+    missing_connections,
+    refuse_missing_secret,
+    runs_commands,
+    validate_items,
+)
 from app.features.imports.importers.crontab.matching import describe_stray_jobs
-from app.features.imports.importers.crontab.options import CrontabOptions, Kind
+from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.files import unpack_files
 from app.features.imports.importers.importer import Importer, ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import (
     ExistingJobs,
-    ImportItem,
     counts_of,
     empty_export_error,
     plan_import,
@@ -38,6 +47,7 @@ from app.features.imports.importers.secrets import (
     secret_names_in,
     without_numbers,
 )
+from app.features.imports.query_options import crontab_options, run_location
 from app.features.imports.reimports import apply_source_changes, imported_before
 from app.features.imports.report_documents import item_document, note_document
 from app.features.imports.schemas import (
@@ -47,16 +57,13 @@ from app.features.imports.schemas import (
     MissingConnection,
 )
 from app.node.services import Services
-from app.writes.job_checks import why_cannot_run, why_git_reverts
-from app.writes.refused import Refused
 from engine.core import limits
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument
 from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
-from engine.model.jobs.document import parse_job
-from engine.model.jobs.job import COMMAND, Document, Job
+from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS
-from engine.model.resource import CONNECTION, SECRET
+from engine.model.resource import SECRET
 
 router = ApiRouter(
     prefix="/api/v1/imports",
@@ -80,95 +87,6 @@ _RUN_LOCATION_HINTS: Final = {
     ),
     "command": "specify where its commands run: here, host or connection",
 }
-
-
-def run_location(
-    here: Annotated[bool, Query(description="Run imported commands on the leader node.")] = False,
-    host: Annotated[
-        str, Query(description="Run imported commands on the worker with the label `host=...`.")
-    ] = "",
-    connection: Annotated[
-        str,
-        Query(
-            description=(
-                "The connection that imported jobs use: to a cluster or cloud, or to an SSH host "
-                "for commands."
-            )
-        ),
-    ] = "",
-    user: Annotated[
-        str, Query(description="The user to run commands as, if the source does not specify one.")
-    ] = "",
-) -> JobPlacement:
-    """Read from the query parameters where imported jobs should run."""
-    chosen = [
-        name
-        for name, value in (("here", here), ("host", host), ("connection", connection))
-        if value
-    ]
-    if len(chosen) > 1:
-        raise invalid(chosen[0], f"cannot be combined with {chosen[1]}", "keep one of them")
-    labels = {"host": host} if host else {}
-    return JobPlacement(connection=connection, labels=labels, user=user, is_here=here)
-
-
-def crontab_options(
-    kind: Annotated[
-        Kind | None,
-        Query(
-            description=(
-                "For crontabs: `system` if each line has a user before its command, or else "
-                "`user`. By default, a file's path determines it."
-            )
-        ),
-    ] = None,
-    direct: Annotated[
-        bool,
-        Query(
-            description=(
-                "For crontabs: turn single curl or wget commands into HTTP jobs. If it is left "
-                "out, they are turned only if the caller or the node may not run commands."
-            )
-        ),
-    ] = False,
-    url_template: Annotated[
-        str, Query(description="For crontabs: a URL that jobs call instead of running commands.")
-    ] = "",
-    method: Annotated[str, Query(description="For crontabs: the HTTP method of those calls.")] = "",
-    timeout: Annotated[str, Query(description="For crontabs: the timeout of each job.")] = "",
-    window: Annotated[
-        str, Query(description="For crontabs: how long after its fire time each job may start.")
-    ] = "",
-    default_timezone: Annotated[
-        str,
-        Query(
-            description=(
-                "For crontabs: like `timezone`, but jobs from an earlier import keep their zone."
-            )
-        ),
-    ] = "",
-    cronie: Annotated[
-        bool, Query(description="For crontabs: read folders as cronie does.")
-    ] = False,
-    upgrade: Annotated[
-        bool,
-        Query(
-            description="For crontabs: give all jobs `as_cron`, `mail_output` and no `max_wait`."
-        ),
-    ] = False,
-) -> CrontabOptions:
-    """Read the options that apply only to crontabs from the query parameters."""
-    return CrontabOptions(
-        kind=kind,
-        direct=direct,
-        url_template=url_template,
-        method=method,
-        timeout=timeout,
-        window=window,
-        default_timezone=default_timezone,
-        cronie=cronie,
-        upgrade=upgrade,
-    )
 
 
 @router.get("")
@@ -255,11 +173,11 @@ async def import_jobs(
             )
         remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
     if system == "crontab" and place.is_specified and "direct" not in request.query_params:
-        crontab = replace(crontab, direct=not _can_run_commands(services, place, namespace))
-    if missing := _missing_connections(services, {place.connection: "--url ..."}, namespace):
-        raise InvalidDocument(_connection_problems(missing))
+        crontab = replace(crontab, direct=not can_run_commands(services, place, namespace))
+    if missing := missing_connections(services, {place.connection: "--url ..."}, namespace):
+        raise InvalidDocument(connection_problems(missing))
     if place.connection and system == "crontab":
-        place = replace(place, user=_login_user(services, place, namespace))
+        place = replace(place, user=login_user(services, place, namespace))
     options = ImportOptions(
         timezone=timezone,
         place=_with_placeholder_location(place, importer),
@@ -304,8 +222,8 @@ async def import_jobs(
     )
     if not items:
         raise empty_export_error(importer, files)
-    items = [_refuse_missing_secret(services, item, namespace) for item in items]
-    items = await _validate_items(services, items, write_options | {"request_id": key})
+    items = [refuse_missing_secret(services, item, namespace) for item in items]
+    items = await validate_items(services, items, write_options | {"request_id": key})
     items = refuse_unmet_dependencies(
         await apply_source_changes(
             services, items, write_options | {"request_id": key}, dry_run=True
@@ -317,11 +235,11 @@ async def import_jobs(
         for item in items
         if item.document or item.reimport.document
     }
-    missing = _missing_connections(services, servers, namespace)
+    missing = missing_connections(services, servers, namespace)
     if missing and not dry_run:
-        raise InvalidDocument(_connection_problems(missing))
+        raise InvalidDocument(connection_problems(missing))
     remarks = [
-        f"before you import, {error.hint}" for error in _connection_problems(missing)
+        f"before you import, {error.hint}" for error in connection_problems(missing)
     ] + remarks
     if options.scope.files:
         matched = {item.existing_job.id for item in items if item.existing_job}
@@ -342,7 +260,7 @@ async def import_jobs(
         items = await apply_source_changes(services, items, write_options | {"request_id": key})
     documents = [item_document(item, namespace, place, secret_documents) for item in items]
     ids = {f"{namespace}/{job.name}": job.id for job in created}
-    obstacles = await run_in_threadpool(lambda: [_obstacle(services, item) for item in items])
+    obstacles = await run_in_threadpool(lambda: [find_obstacle(services, item) for item in items])
     for document, obstacle in zip(documents, obstacles, strict=True):
         document["obstacle"] = obstacle
         document["job_id"] = ids.get(document["job"] or "", document["job_id"])
@@ -356,24 +274,9 @@ async def import_jobs(
             "items": documents,
             "notes": [note_document(note) for note in options.notes],
             "missing_connections": [_connection_document(*entry) for entry in missing.items()],
-            "command_jobs": sum(map(_runs_commands, new_documents)),
+            "command_jobs": sum(map(runs_commands, new_documents)),
         }
     )
-
-
-def _obstacle(services: Services, item: ImportItem) -> str:
-    """Return why the job of a crontab line would not run once it is enabled, or ""."""
-    view, job, document = (
-        services.context.view,
-        item.existing_job,
-        item.document or item.reimport.document,
-    )
-    if not item.source_job.line:
-        return ""
-    if job and (reason := why_git_reverts(view, job, enabled=True, is_edited=bool(document))):
-        return reason
-    spec = parse_job(document, job)[0] if document else job.spec if job else None
-    return why_cannot_run(view, spec, services.gate.jobs.defaults.machine) if spec else ""
 
 
 async def _assign_secret_names(
@@ -434,50 +337,8 @@ def _with_placeholder_location(location: JobPlacement, importer: Importer) -> Jo
     return location
 
 
-def _missing_connections(
-    services: Services, connections: Mapping[str, str], namespace: str
-) -> dict[str, str]:
-    """Return the flags that create each connection that does not exist, by `namespace/name`."""
-    refs = {
-        name if "/" in name else f"{namespace}/{name}": flags
-        for name, flags in connections.items()
-        if name
-    }
-    return {ref: refs[ref] for ref in refs if services.view.resource(f"{CONNECTION}/{ref}") is None}
-
-
-def _login_user(services: Services, place: JobPlacement, namespace: str) -> str:
-    """Return the user that the SSH connection of an import logs in as."""
-    ref = place.connection if "/" in place.connection else f"{namespace}/{place.connection}"
-    connection = services.view.resource(f"{CONNECTION}/{ref}")
-    if connection is None or not connection.body["url"].startswith("ssh:"):
-        raise invalid("connection", "is not an SSH connection", "its URL must start with ssh://")
-    user: str = connection.body.get("username", "")
-    if place.user not in ("", user):
-        raise invalid("user", f"is not {user}, whom the connection logs in as", "leave it out")
-    return user
-
-
-def _connection_problems(missing: Mapping[str, str]) -> list[Problem]:
-    return [
-        Problem(
-            "connection",
-            f"there is no connection {ref}",
-            f"chronosctl config connection set {ref} {flags}",
-        )
-        for ref, flags in missing.items()
-    ]
-
-
 def _connection_document(ref: str, flags: str) -> MissingConnection:
     return {"connection": ref, "fields": dict(_KNOWN_FLAG.findall(flags))}
-
-
-def _runs_commands(job: Document) -> bool:
-    """Return whether a job, or one of its workflow steps, runs a command on a node or worker."""
-    dispatch = job.get("dispatch") or {}
-    steps = (dispatch.get("workflow") or {}).get("nodes", {}).values()
-    return any(target.get("type") == COMMAND for target in (dispatch, *steps))
 
 
 def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
@@ -489,55 +350,3 @@ def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
         for job in services.view.jobs()
         if job.namespace == namespace and job.id not in created_ids
     ]
-
-
-def _refuse_missing_secret(services: Services, item: ImportItem, namespace: str) -> ImportItem:
-    """Refuse an item whose secret does not exist, which would fail the whole import."""
-    for name in item.source_job.secrets if item.document or item.reimport.document else ():
-        if services.view.resource(f"{SECRET}/{namespace}/{name}") is None:
-            reason = f"needs the secret {namespace}/{name}, whose value is not in the export"
-            return item.with_refusal(Problem("", reason, "create the secret, and import again"))
-    return item
-
-
-def _can_run_commands(services: Services, place: JobPlacement, namespace: str) -> bool:
-    """Return whether the caller may create command jobs, and they are meant to run in a place."""
-    if namespace not in services.access.namespaces_with("command:run"):
-        return False
-    if not place.is_here or services.config.dispatcher.commands.modes:
-        return True
-    # Jobs that were imported as commands stay commands, to run once the node allows them.
-    return any(
-        job.spec.protocol == "command" and not job.spec.labels for job in services.view.jobs()
-    )
-
-
-async def _validate_items(
-    services: Services, items: list[ImportItem], write_options: dict[str, Any]
-) -> list[ImportItem]:
-    """Dry-run the new jobs and mark those that are refused, without blocking the others."""
-    new_documents = [item.document for item in items if item.document is not None]
-    if not new_documents:
-        return items
-    try:
-        await services.gate.jobs.create(new_documents, dry_run=True, **write_options)
-    except (InvalidDocument, Refused):
-        return [await _validate_item(services, item, write_options) for item in items]
-    return items
-
-
-async def _validate_item(
-    services: Services, item: ImportItem, write_options: dict[str, Any]
-) -> ImportItem:
-    if item.document is None:
-        return item
-    try:
-        await services.gate.jobs.create([item.document], dry_run=True, **write_options)
-    except InvalidDocument as error:
-        return item.with_refusal(error.problems[0])
-    except Refused as error:
-        if error.code == "FORBIDDEN":
-            raise
-        hint = error.problems[0].hint if error.problems else ""
-        return item.with_refusal(Problem("", error.message, hint))
-    return item

@@ -1,4 +1,4 @@
-"""Matches incoming events against triggers, and starts each resulting run exactly once."""
+"""Proposes the events that triggers accept, so that each resulting run starts exactly once."""
 
 from __future__ import annotations
 
@@ -7,51 +7,52 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from fnmatch import fnmatchcase
-from functools import cache, lru_cache, partial
+from functools import cache
 from itertools import chain, repeat, starmap
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import orjson
 
 from app.features.triggers.event_schemas import Schemas
+from app.features.triggers.matching import (
+    Listener,
+    Listeners,
+    MatchedEvent,
+    listener_of,
+    match_trigger,
+)
 from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
 from engine.core import limits
 from engine.core.clock import SECOND_US, from_datetime, rfc3339
-from engine.core.containment import contained, describe_error, report_item_failure
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument, NotReady
 from engine.core.ids import (
     ExecutionId,
     Instant,
-    event_mark,
     new_request_id,
-    started_execution_id,
 )
 from engine.core.memory_budget import BUDGET
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of, identity_of
+from engine.model.events.event import Event, event_of
 from engine.model.events.event_batch import Intake
-from engine.model.expressions.errors import CelUnavailable, ExpressionError
-from engine.model.expressions.expression import Work, as_text, evaluate
-from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
+from engine.model.expressions.errors import CelUnavailable
+from engine.model.expressions.expression import Work
 from engine.model.resource import Resource
 from engine.state.event_batches import namespace_of
 from engine.state.messages import Accepted
-from engine.state.messages.events import LeftEvent, TakeEvents, TakenEvent
+from engine.state.messages.events import LeftEvent, TakeEvents
 from engine.state.rules.events import OWN_RUN_MARKER
 from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
-from engine.state.view import View
 
 OnInvalidEvent = Callable[[Event, Exception], None]
 BURST_US: Final = 30_000_000
 """A namespace may send at once what `limits.EVENT_RATE` allows in this time."""
 IN_FLIGHT_BYTES_MAX: Final = 8 << 20
 """Maximum size of a namespace's events in flight on a node. A single request may exceed it."""
-CACHED_TYPES_MAX: Final = 10_000
 IGNORED_RECORD_INTERVAL_US: Final = SECOND_US
 """Minimum interval between recording two events that the same trigger ignored."""
 _TOO_FAST: Final = (
@@ -62,7 +63,6 @@ _PARTLY_ACCEPTED: Final = (
     "the triggers of other namespaces accepted the events, so resend them with the same IDs"
 )
 _PART: Final = "the event was accepted as part of the trigger's sequence"
-_FILTERED: Final = "the filter is not true for it"
 
 
 class TriggerOutcome(NamedTuple):
@@ -79,59 +79,9 @@ class TriggerOutcome(NamedTuple):
     is_misdirected: bool = False
 
 
-class _Listener(NamedTuple):
-    """A trigger with its parsed settings, computed once."""
-
-    resource: Resource
-    spec: TriggerSpec
-    name: str
-    job: str
-    intake: Intake
-
-
-class _Listeners:
-    """The enabled triggers at one revision of the resources. Safe to use from any thread."""
-
-    def __init__(self, view: View, edition: int):
-        self.edition = edition
-        self.noted: dict[str, Instant] = {}
-        """When an ignored event was last recorded for each trigger."""
-        self.for_type = lru_cache(CACHED_TYPES_MAX)(partial(_listening_to, [*_listeners(view)]))
-
-
-def _listening_to(listeners: Sequence[_Listener], type_: str) -> list[_Listener]:
-    """Return the triggers that listen to an event type."""
-    return [listener for listener in listeners if _listens(listener.spec, type_)]
-
-
-def _listeners(view: View) -> Iterator[_Listener]:
-    for resource in view.resources("trigger"):
-        with contained("trigger", f"{resource.namespace}/{resource.name}"):
-            if (listener := _listener(resource)).spec.enabled:
-                yield listener
-
-
-def _listener(trigger: Resource) -> _Listener:
-    # Skip validation: the secret is sealed, and the trigger was validated when it was saved.
-    spec = TriggerSpec.model_construct(None, **trigger.body)
-    name = f"{trigger.namespace}/{trigger.name}"
-    return _Listener(trigger, spec, name, spec.job_in(trigger.namespace), spec.intake(trigger.key))
-
-
-class _MatchedEvent(NamedTuple):
-    """An event that matched a trigger, in Raft log form.
-
-    The index of its trigger within the log command is not set yet.
-    """
-
-    intake: Intake
-    event: TakenEvent
-    sender: str
-
-
 _IgnoredEvent = tuple[Intake, str, str]
 """A trigger's settings, an event that it does not accept, and the reason."""
-_Request = tuple[list[_MatchedEvent], list[_IgnoredEvent]]
+_Request = tuple[list[MatchedEvent], list[_IgnoredEvent]]
 _Runs = list[tuple[ExecutionId, bool]]
 """For each matched event, its run and whether the event is a duplicate."""
 
@@ -153,7 +103,7 @@ class EventWrites:
         self._batchers: defaultdict[str, RequestBatcher[_Request, _Runs]] = defaultdict(
             lambda: RequestBatcher(self._propose)
         )
-        self._listeners = _Listeners(gate.view, gate.view.resource_changes)
+        self._listeners = Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
         self._in_flight_bytes = Counter[str]()
         self._paced_until_us: dict[str, int] = {}
@@ -231,7 +181,7 @@ class EventWrites:
         Raises:
             ChronosError: there is no leader.
         """
-        intake = self._intake(_listener(trigger), self._clock.now_us())
+        intake = self._intake(listener_of(trigger), self._clock.now_us())
         ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
         await self._submit(trigger.namespace, ([], ignored))
 
@@ -260,16 +210,16 @@ class EventWrites:
         lookback_us: int | None = None,
     ) -> tuple[
         list[list[TriggerOutcome]],
-        list[tuple[int, int, _MatchedEvent]],
+        list[tuple[int, int, MatchedEvent]],
         list[_IgnoredEvent],
     ]:
         """Match events to triggers; return the outcomes, indexed matches and ignored events."""
         fates: list[list[TriggerOutcome]] = []
-        passed: list[tuple[int, int, _MatchedEvent]] = []
+        passed: list[tuple[int, int, MatchedEvent]] = []
         ignored = []
         listeners = self._listeners
         if (edition := self._view.resource_changes) != listeners.edition:
-            listeners = self._listeners = _Listeners(self._view, edition)
+            listeners = self._listeners = Listeners(self._view, edition)
         now = self._clock.now_us()
         intakes: dict[str, Intake] = {}
         redirection = cache(self._redirection)
@@ -297,7 +247,7 @@ class EventWrites:
                         listener.resource.key
                     ) or self.schemas.validation_error(event, listener.resource.namespace)
                     with Work(listener.resource.namespace):
-                        outcome = refusal or _match_trigger(listener, intake, event, text, sender)
+                        outcome = refusal or match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event
                     raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None
                 except Exception as error:
@@ -306,7 +256,7 @@ class EventWrites:
                         listener.intake,
                         f"the trigger failed: {describe_error(error)}",
                     )
-                if isinstance(outcome, _MatchedEvent):
+                if isinstance(outcome, MatchedEvent):
                     if can_redirect and (reason := redirection(intake.job_id)):
                         fate = TriggerOutcome(listener.name, reason=reason, is_misdirected=True)
                         fates[-1].append(fate)
@@ -328,7 +278,7 @@ class EventWrites:
         regions = self._view.residency_hint(job)
         return f"{job.name} cannot run here: {reason}; send the event to {regions}"
 
-    def _intake(self, listener: _Listener, now: Instant) -> Intake:
+    def _intake(self, listener: Listener, now: Instant) -> Intake:
         job = self._view.job(listener.job)
         return listener.intake._replace(
             job_id=job.id if job else "", from_us=listener.spec.next_window_start(now)
@@ -389,7 +339,7 @@ class EventWrites:
         return [[next(results) for _ in matches] for matches, _ in requests]
 
     async def _write(
-        self, passed: Sequence[_MatchedEvent], ignored: Sequence[_IgnoredEvent]
+        self, passed: Sequence[MatchedEvent], ignored: Sequence[_IgnoredEvent]
     ) -> _Runs:
         for number in range(DECIDE_TRIES):
             await asyncio.sleep(0.02 * number)
@@ -453,52 +403,7 @@ def _encode(event: Event) -> str:
     return text
 
 
-def _match_trigger(
-    listener: _Listener, intake: Intake, event: Event, text: str, sender: str
-) -> _MatchedEvent | str:
-    """Return the event in the form in which a trigger accepts it, or why it does not."""
-    spec, context = listener.spec, {"event": event}
-    try:
-        if spec.filter and evaluate(spec.filter, context) is not True:
-            return _FILTERED
-        key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
-        fits = _matching_steps(spec, context)
-    except ExpressionError as error:
-        return str(error)
-    if spec.sequence and not fits:
-        return "it is no step of the sequence"
-    if not intake.job_id:
-        return f"there is no job {listener.job}"
-    resource = listener.resource
-    mark = event_mark(resource.key, resource.created_us, *identity_of(event))
-    run = started_execution_id(intake.job_id, mark)
-    return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits), sender)
-
-
-def _matching_steps(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
-    """Return a bit mask of the steps in a trigger's event sequence that an event matches.
-
-    The mask is stored as `TakenEvent.fits`.
-    """
-    if not spec.sequence:
-        return 0
-    bits = [evaluate(step, context) is True for step in (*spec.sequence, spec.without or "false")]
-    return sum(1 << index for index, is_true in enumerate(bits) if is_true)
-
-
-def _listens(spec: TriggerSpec, type_: str) -> bool:
-    patterns = spec.event_types
-    if type_.startswith(CLUSTER_EVENT_PREFIX) and not spec.has_own_source:
-        # Otherwise a trigger for all events would be triggered by the runs that it starts.
-        patterns = tuple(
-            pattern for pattern in patterns if pattern.startswith(CLUSTER_EVENT_PREFIX)
-        )
-    elif not patterns:
-        return True
-    return any(fnmatchcase(type_, pattern) for pattern in patterns)
-
-
-def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
+def _count_fitting_in_entry(passed: Sequence[MatchedEvent]) -> int:
     """Return how many of the events fit in one Raft log entry."""
     size = 0
     for count, match in enumerate(passed[:ENTRY_EVENTS]):
@@ -509,7 +414,7 @@ def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
 
 
 def _command(
-    passed: Sequence[_MatchedEvent], ignored: Sequence[_IgnoredEvent], upto: int
+    passed: Sequence[MatchedEvent], ignored: Sequence[_IgnoredEvent], upto: int
 ) -> TakeEvents:
     """Build the Raft command for matched events, listing each trigger once for each sender."""
     intakes = dict.fromkeys(

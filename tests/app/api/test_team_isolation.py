@@ -305,7 +305,7 @@ async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader
 
 
 async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeypatch):
-    door, released, match = teams.door, threading.Event(), trigger_writes._match_trigger
+    door, released, match = teams.door, threading.Event(), trigger_writes.match_trigger
 
     def match_slowly_in_b(listener, *arguments):
         if listener.resource.namespace == "b":
@@ -317,7 +317,7 @@ async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeyp
             while teams.waiting() != namespaces:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
 
-    monkeypatch.setattr(trigger_writes, "_match_trigger", match_slowly_in_b)
+    monkeypatch.setattr(trigger_writes, "match_trigger", match_slowly_in_b)
     monkeypatch.setattr(internal_events, "POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(internal_events, "OFFER_TIMEOUT_S", 0.05)
     reader = InternalEventReader("n", door.store, door.history, door.gate.writer(EventWrites))

@@ -96,7 +96,7 @@ async def test_failing_trigger_does_not_block_an_event_for_others(node, injector
     _, client = node
     for name in NAMES:
         await post_ok(client, "triggers", TRIGGER | {"name": name})
-    injector.fail(events, "_match_trigger", lambda trigger, *_: trigger.name == "default/bad")
+    injector.fail(events, "match_trigger", lambda trigger, *_: trigger.name == "default/bad")
     ((bad, good),) = (event["results"] for event in await send(client, ORDER))
     assert REASON in bad["reason"]
     assert good["execution_id"]

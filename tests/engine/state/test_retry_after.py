@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec import structs
 
-from engine.model.jobs.document import execution_document
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
+from engine.model.runs.execution_document import execution_document
 from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages import Event

@@ -10,9 +10,9 @@ from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, chat_reply
 from app.features.executions.queries import wait_for_end
 from engine.core.clock import SECOND_US
-from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
+from engine.model.runs.execution_document import execution_document
 
 FIRST_REPLY_WAIT_US: Final = SECOND_US
 """A run that finishes within this time is reported in a single reply."""
