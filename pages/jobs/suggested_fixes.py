@@ -29,7 +29,7 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
     except ApiError as error:
         if error.status != HTTPStatus.NOT_FOUND:
             raise
-        st.caption("This node is too old to suggest fixes.")
+        st.caption("This node cannot suggest fixes: it is too old, or lacks the assistant.")
         return
     _failures(console, job, advice)
     for index, suggestion in enumerate(advice["suggestions"]):
