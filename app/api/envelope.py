@@ -24,6 +24,8 @@ from typing import (
 from pydantic import BaseModel, ConfigDict, Field, with_config
 from typing_extensions import TypedDict
 
+from engine.core.field_docstrings import describe_fields, field_docstrings
+
 D = TypeVar("D")
 
 REQUEST_MODELS: Final[dict[str, type]] = {}
@@ -35,20 +37,18 @@ PATCH: Final = "Patch"
 class ApiModel(BaseModel):
     """Base class of request bodies, and of the models that are generated from resource kinds."""
 
-    model_config = ConfigDict(extra="allow", defer_build=True)
+    model_config = ConfigDict(extra="allow", defer_build=True, json_schema_extra=describe_fields)
 
 
-def _describe_fields(schema: dict[str, Any], model: type) -> None:
+def _describe_response_fields(schema: dict[str, Any], model: type) -> None:
     """Add the docstrings of a response model's fields to its JSON Schema."""
-    from app.api.field_docstrings import field_docstrings
-
     docstrings = _with_both_names(field_docstrings(model), RENAMED_FIELDS.get(model, {}))
     for name, field in schema["properties"].items():
         if docstrings.get(name):
             field.setdefault("description", docstrings[name])
 
 
-@with_config(ConfigDict(extra="allow", json_schema_extra=_describe_fields))
+@with_config(ConfigDict(extra="allow", json_schema_extra=_describe_response_fields))
 class ResponseModel(TypedDict):
     """Base class of the data in responses. Later versions of Chronos may add fields.
 

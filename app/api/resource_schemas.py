@@ -6,11 +6,12 @@ The models of each resource kind are generated from its declaration.
 from __future__ import annotations
 
 from functools import cache
-from typing import Any, Final, NamedTuple, cast
+from typing import Annotated, Any, Final, NamedTuple, cast
 
 from pydantic import Field, create_model
 
 from app.api.envelope import ApiModel, Envelope, ResponseModel
+from engine.core.field_docstrings import field_docstrings
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Kind
 
@@ -106,19 +107,12 @@ class _ResourceMetadata(ApiModel):
     created_at: str | None
     updated_at: str | None
     updated_by: str
-    set_by: dict[str, str] = Field(description="Who last wrote each field.")
-    used_by: list[str] = Field(
-        description=(
-            "Jobs (as namespace/name) and resources (as kind/namespace/name) that use this "
-            "resource."
-        )
-    )
-    suspended_reason: str = Field(
-        "",
-        description=(
-            "Why the resource is suspended. Set while its owner lacks a required permission."
-        ),
-    )
+    set_by: dict[str, str]
+    """Who last wrote each field."""
+    used_by: list[str]
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
+    suspended_reason: str = ""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
 
 
 class ResourceVersion(ResponseModel):
@@ -192,12 +186,23 @@ class Kinds(ResponseModel):
     unknown: list[UnknownKind]
 
 
+def _described_fields(kind: Kind) -> dict[str, Any]:
+    """Return a kind's fields for `create_model`, which does not see their docstrings."""
+    docstrings = field_docstrings(kind.spec)
+    return {
+        name: (
+            Annotated[field.annotation, field],
+            Field(description=field.description or docstrings.get(name) or None),
+        )
+        for name, field in kind.spec.model_fields.items()
+    }
+
+
 @cache
 def shapes_of(kind: Kind) -> Shapes:
     """Generate the API models of a resource kind, for single documents and lists."""
     title = kind.name.title().replace("_", "")
-    fields = kind.spec.model_fields
-    written: dict[str, Any] = {name: (field.annotation, field) for name, field in fields.items()}
+    written = _described_fields(kind)
     identity_fields: dict[str, Any] = {kind.identity: (str, ...)}
     if not kind.is_global:
         identity_fields["namespace"] = (str, "default")

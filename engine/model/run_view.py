@@ -75,35 +75,30 @@ Text = Annotated[str, Field(max_length=2_000, pattern=r"^[^\x00]*$")]
 class RunView(Checked):
     """The runs that a chart shows, and how it draws them. Its period is given separately."""
 
-    kind: Annotated[
-        Literal["series", "bars", "distribution", "heatmap", "calendar", "scatter"],
-        Field(description="The type of chart."),
-    ] = "series"
-    jobs: Annotated[
-        list[Text], Field(max_length=100, description="Jobs by name or ID. Defaults to all.")
-    ] = Field(default=[])
-    namespace: Annotated[Text, Field(description="Only the runs in this namespace.")] = ""
-    tag: Annotated[Text, Field(description="Only jobs with this tag, such as team:data.")] = ""
+    kind: Literal["series", "bars", "distribution", "heatmap", "calendar", "scatter"] = "series"
+    """The type of chart."""
+    jobs: Annotated[list[Text], Field(max_length=100)] = Field(default=[])
+    """Jobs by name or ID. Defaults to all."""
+    namespace: Text = ""
+    """Only the runs in this namespace."""
+    tag: Text = ""
+    """Only jobs with this tag, such as team:data."""
     measure: Annotated[
         Text,
         _one_of((*MEASURES,), METRIC),
         Field(description=f"One of {', '.join(MEASURES)}, or metric:NAME."),
     ] = "duration"
-    statistic: Annotated[
-        Literal["", "median", "mean", "p95", "max", "total"],
-        Field(description="How runs are summarized. The default depends on the measure."),
-    ] = ""
+    statistic: Literal["", "median", "mean", "p95", "max", "total"] = ""
+    """How runs are summarized. The default depends on the measure."""
     by: Annotated[
         Text,
         _one_of(("", *GROUPINGS), TAG),
         Field(description=f"The grouping: one of {', '.join(GROUPINGS)}, or tag:KEY."),
     ] = ""
-    against: Annotated[
-        Text,
-        _one_of(("", *MEASURES), METRIC),
-        Field(description="The measure on the x axis of a scatter plot."),
-    ] = ""
-    previous: Annotated[bool, Field(description="Whether to overlay the previous period.")] = False
+    against: Annotated[Text, _one_of(("", *MEASURES), METRIC)] = ""
+    """The measure on the x axis of a scatter plot."""
+    previous: bool = False
+    """Whether to overlay the previous period."""
 
     @model_validator(mode="after")
     def _check_options(self) -> Self:

@@ -32,15 +32,9 @@ class OwnedResources(ResponseModel):
 class TransferRequest(ApiModel):
     """A request to give jobs and resources a new owner. Set either `resources` or `from`."""
 
-    to: str = Field(description="The new owner: a user, key:NAME or client:NAME.")
-    resources: list[str] = Field(
-        [],
-        description=(
-            "The jobs and resources to transfer, such as job/web/deploy or trigger/web/push."
-        ),
-    )
-    from_: str = Field(
-        "",
-        alias="from",
-        description="Transfer all jobs and resources that this owner currently has.",
-    )
+    to: str
+    """The new owner: a user, key:NAME or client:NAME."""
+    resources: list[str] = Field([])
+    """The jobs and resources to transfer, such as job/web/deploy or trigger/web/push."""
+    from_: str = Field("", alias="from")
+    """Transfer all jobs and resources that this owner currently has."""

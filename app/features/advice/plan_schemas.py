@@ -17,19 +17,14 @@ class NightRequest(ApiModel):
     jobs: list[str] = Field(default=[], max_length=5_000)
     tag: str = ""
     namespace: str = ""
-    pinned: list[str] = Field(default=[], max_length=5_000, description="Jobs that must not move.")
-    hours: str = Field(
-        default="",
-        description="When jobs may start in their time zones, as in 01:00-05:00. The default is "
-        "each job's window.",
-    )
+    pinned: list[str] = Field(default=[], max_length=5_000)
+    """Jobs that must not move."""
+    hours: str = ""
+    """When jobs may start in their time zones, as in 01:00-05:00. The default is each job's
+    window."""
     measure: Measure = "jobs"
-    peak: float | None = Field(
-        default=None,
-        gt=0,
-        le=1e6,
-        description="Finish earliest with at most this many jobs, cores or GiB on each machine.",
-    )
+    peak: float | None = Field(default=None, gt=0, le=1e6)
+    """Finish earliest with at most this many jobs, cores or GiB on each machine."""
     include_disabled: bool = False
 
 

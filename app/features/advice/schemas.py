@@ -219,17 +219,12 @@ class Recommendations(ResponseModel):
 class TrialRequest(ApiModel):
     """A request to try another time for half of a job's runs."""
 
-    schedule: str = Field("", description="The schedule to try. By default, the recommended one.")
-    hours: str = Field(
-        "",
-        description="The hours in which the moved runs may start, such as 01:00-06:00.",
-    )
-    runs: int = Field(
-        TRIAL_RUNS,
-        ge=TRIAL_RUNS_MIN,
-        le=TRIAL_RUNS_MAX,
-        description="The number of runs at each time after which the trial is judged.",
-    )
+    schedule: str = ""
+    """The schedule to try. By default, the recommended one."""
+    hours: str = ""
+    """The hours in which the moved runs may start, such as 01:00-06:00."""
+    runs: int = Field(TRIAL_RUNS, ge=TRIAL_RUNS_MIN, le=TRIAL_RUNS_MAX)
+    """The number of runs at each time after which the trial is judged."""
 
 
 class Outlook(ResponseModel):
@@ -345,13 +340,9 @@ class BalancePlan(ResponseModel):
 class BalanceRequest(ApiModel):
     """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
-    jobs: list[dict[str, Any]] | None = Field(
-        None,
-        description=(
-            'Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, '
-            "any version is accepted."
-        ),
-    )
+    jobs: list[dict[str, Any]] | None = None
+    """Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, any version is
+    accepted."""
     switched_off: bool = False
     namespace: str | None = None
 

@@ -74,13 +74,12 @@ class Finding(ResponseModel):
 class AnomalyFeedback(ApiModel):
     """A user's judgement of an anomaly."""
 
-    feedback: FeedbackName = Field(
-        description="`false_positive` if nothing was unusual, or `expected` if it was intended."
-    )
-    repeats: Repeats | None = Field(
-        None, description="How often an expected event repeats. Omit it for a single event."
-    )
-    note: str = Field("", max_length=1000, description="The reason, stored with the anomaly.")
+    feedback: FeedbackName
+    """`false_positive` if nothing was unusual, or `expected` if it was intended."""
+    repeats: Repeats | None = None
+    """How often an expected event repeats. Omit it for a single event."""
+    note: str = Field("", max_length=1000)
+    """The reason, stored with the anomaly."""
 
 
 class FeedbackSummary(ResponseModel):

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel
 
 
@@ -105,7 +103,8 @@ class ConsistencyProof(ResponseModel):
 class ErasePerson(ApiModel):
     """A request to erase a person's identity from the audit log."""
 
-    person: str = Field(description="The person's name, as it appears in the audit log.")
+    person: str
+    """The person's name, as it appears in the audit log."""
 
 
 class PersonErased(ResponseModel):
@@ -134,20 +133,11 @@ class AuditVerdict(ResponseModel):
 class ResolveAuditAlarm(ApiModel):
     """A request to resolve the open audit alarms, with the reason."""
 
-    reason: str = Field(
-        description="What happened and what was done about it. This is recorded in the audit log."
-    )
-    restart_signing: bool = Field(
-        default=False,
-        description=(
-            "Discard the earlier signatures and start signing again. Only allowed if no "
-            "node's audit log matches them."
-        ),
-    )
-    accept_old_erasures: bool = Field(
-        default=False,
-        description=(
-            "Accept, in their current state, audit records that an erasure in an earlier "
-            "release blanked."
-        ),
-    )
+    reason: str
+    """What happened and what was done about it. This is recorded in the audit log."""
+    restart_signing: bool = False
+    """Discard the earlier signatures and start signing again. Only allowed if no node's audit log
+    matches them."""
+    accept_old_erasures: bool = False
+    """Accept, in their current state, audit records that an erasure in an earlier release
+    blanked."""

@@ -141,14 +141,9 @@ class Transfer(ApiModel):
 class Release(ApiModel):
     """Options for releasing a standby node so that it starts running jobs."""
 
-    from_now: bool = Field(
-        False,
-        description=(
-            "Skip the fire times that came due while the node was on standby or down, and "
-            "cancel unfinished runs. Otherwise each job's missed-run policy applies, as "
-            "after an outage."
-        ),
-    )
+    from_now: bool = False
+    """Skip the fire times that came due while the node was on standby or down, and cancel
+    unfinished runs. Otherwise each job's missed-run policy applies, as after an outage."""
 
 
 class Released(ResponseModel):

@@ -36,9 +36,8 @@ router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["clust
 class ClusterSettingsChange(ApiModel):
     """Changes to the cluster-wide settings, which are applied together."""
 
-    settings: dict[str, Any] = Field(
-        min_length=1, description="The new values by dotted key. Null unsets a setting."
-    )
+    settings: dict[str, Any] = Field(min_length=1)
+    """The new values by dotted key. Null unsets a setting."""
 
 
 class ClusterSetting(ResponseModel):

@@ -2,23 +2,16 @@
 
 from __future__ import annotations
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel
 
 
 class NewComment(ApiModel):
     """A comment to add to a job, run or anomaly."""
 
-    about: str = Field(
-        description="What is commented on: job/ID, run/ID, or finding/ID for an anomaly."
-    )
-    text: str = Field(
-        description=(
-            "The comment, as plain text. @NAME notifies the channel or on-call schedule with "
-            "that name."
-        )
-    )
+    about: str
+    """What is commented on: job/ID, run/ID, or finding/ID for an anomaly."""
+    text: str
+    """The comment, as plain text. @NAME notifies the channel or on-call schedule with that name."""
 
 
 class Comment(ResponseModel):

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Literal, NotRequired
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel
 
 
@@ -65,22 +63,15 @@ class RedriveRequest(ApiModel):
     executions: list[str] | None = None
     target: str = ""
     namespace: str = ""
-    job: str = Field(
-        "", description="Only dead letters of this job, given by ID or as namespace/name."
-    )
-    since: str | None = Field(
-        None, description="Start of the period (RFC 3339). Defaults to one week ago."
-    )
+    job: str = ""
+    """Only dead letters of this job, given by ID or as namespace/name."""
+    since: str | None = None
+    """Start of the period (RFC 3339). Defaults to one week ago."""
     until: str | None = None
-    recovered: bool | None = Field(
-        None,
-        description=(
-            "Filter by whether the dead letter's job has been succeeding since it failed."
-        ),
-    )
-    per_minute: int = Field(
-        60, description="Maximum number of dead letters to run again per minute."
-    )
+    recovered: bool | None = None
+    """Filter by whether the dead letter's job has been succeeding since it failed."""
+    per_minute: int = 60
+    """Maximum number of dead letters to run again per minute."""
     note: str = ""
 
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any, NotRequired
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel
 
 
@@ -30,9 +28,8 @@ class ReplayRequest(ApiModel):
     """The optional body of a replay request. Without it, the job runs unchanged."""
 
     change: ChangeDocument | None = None
-    run_anyway: bool = Field(
-        True, description="If false, work that is done or being done is refused with 409."
-    )
+    run_anyway: bool = True
+    """If false, work that is done or being done is refused with 409."""
 
 
 class FieldChanged(ResponseModel):

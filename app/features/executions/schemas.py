@@ -69,9 +69,8 @@ class AttemptDetail(ResponseModel):
 class RunInputs(ApiModel):
     """Input values for a run."""
 
-    inputs: dict[str, Any] = Field(
-        {}, description="Input values by name. The job refers to them as `${{ inputs.NAME }}`."
-    )
+    inputs: dict[str, Any] = Field({})
+    """Input values by name. The job refers to them as `${{ inputs.NAME }}`."""
 
 
 class Execution(ResponseModel):
@@ -168,9 +167,8 @@ class RunContext(ResponseModel):
 class MarkDoneRequest(ApiModel):
     """A declaration that the work of an unsuccessful run is done."""
 
-    note: str = Field(
-        max_length=500, pattern=r"\S", description="Why the run is done. The audit log records it."
-    )
+    note: str = Field(max_length=500, pattern=r"\S")
+    """Why the run is done. The audit log records it."""
 
 
 class ExecutionDetail(Execution):

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Literal
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel, renamed
 
 UpgradeState = Literal["done", "proving", "next", "waits"]
@@ -117,17 +115,11 @@ class BaselinePlan(ResponseModel):
 class Push(ApiModel):
     """Preconditions for pushing a baseline to the clusters of the fleet."""
 
-    version: int | None = Field(
-        None,
-        description="Expected version of the baseline. The push fails if the version differs.",
-    )
-    plan_id: str | None = Field(
-        None,
-        description=(
-            "ID of the reviewed plan. The push fails if the baseline or its clusters have "
-            "changed since."
-        ),
-    )
+    version: int | None = None
+    """Expected version of the baseline. The push fails if the version differs."""
+    plan_id: str | None = None
+    """ID of the reviewed plan. The push fails if the baseline or its clusters have changed
+    since."""
 
 
 class ClusterKeeps(ResponseModel):

@@ -260,9 +260,8 @@ class BatchForecast(ResponseModel):
 class Training(ApiModel):
     """A request to train the forecast models of one job or of all jobs."""
 
-    job: str | None = Field(
-        None, description="The job, by ID or as namespace/name. Omit it to train all models."
-    )
+    job: str | None = None
+    """The job, by ID or as namespace/name. Omit it to train all models."""
 
 
 class TrainingAsked(ResponseModel):

@@ -114,16 +114,17 @@ class RepositoryPlan(ResponseModel):
 class UnsavedRepository(ApiModel):
     """A request to preview the first sync of a repository that has not been saved."""
 
-    repository: dict[str, Any] = Field(description="The document that would create the repository.")
+    repository: dict[str, Any]
+    """The document that would create the repository."""
 
 
 class Promote(ApiModel):
     """A request to promote another branch into a repository's synced branch."""
 
-    branch: str = Field(
-        min_length=1, max_length=1_000, description="The branch to promote, such as staging."
-    )
-    merge: bool = Field(False, description="Merge immediately instead of opening a pull request.")
+    branch: str = Field(min_length=1, max_length=1_000)
+    """The branch to promote, such as staging."""
+    merge: bool = False
+    """Merge immediately instead of opening a pull request."""
 
 
 @renamed()
@@ -140,4 +141,5 @@ class Promotion(ResponseModel):
 class Sync(ApiModel):
     """A request to sync a Git repository now."""
 
-    agreed: str = Field("", description="The commit whose deletions the user confirms.")
+    agreed: str = ""
+    """The commit whose deletions the user confirms."""

@@ -19,11 +19,11 @@ class FinishedExecution(ApiModel):
     job_id: str = ""
     job_name: str = ""
     namespace: str = "default"
-    job_group: str | None = Field(None, description="The job's group in Rundeck.")
+    job_group: str | None = None
+    """The job's group in Rundeck."""
     scheduled_time: str | None = None
-    due_time: str | None = Field(
-        None, description="When the run was due, if that is later than `scheduled_time`."
-    )
+    due_time: str | None = None
+    """When the run was due, if that is later than `scheduled_time`."""
     started_at: str | None = None
     completed_at: str
     status: Literal["success", "failed", "skipped", "cancelled", "unknown"]
@@ -31,12 +31,14 @@ class FinishedExecution(ApiModel):
     status_code: int = 0
     error: str = ""
     trigger: Literal["schedule", "manual", "replay", "event", "workflow"] = "schedule"
-    run_id: str = Field(
-        "", max_length=500, description="Distinguishes runs of the same job at the same time."
-    )
-    metrics: dict[str, float] = Field({}, description="The numbers that the run reported, by name.")
-    cpu_ms: float | None = Field(None, description="The run's CPU time, in milliseconds.")
-    peak_memory_bytes: int | None = Field(None, description="The most memory that the run used.")
+    run_id: str = Field("", max_length=500)
+    """Distinguishes runs of the same job at the same time."""
+    metrics: dict[str, float] = Field({})
+    """The numbers that the run reported, by name."""
+    cpu_ms: float | None = None
+    """The run's CPU time, in milliseconds."""
+    peak_memory_bytes: int | None = None
+    """The most memory that the run used."""
 
 
 class HistoryImport(ApiModel):
@@ -45,12 +47,10 @@ class HistoryImport(ApiModel):
     label: str
     executions: list[FinishedExecution] = Field(min_length=1, max_length=5000)
     dry_run: bool = False
-    namespace: str = Field(
-        "", description="Match only jobs in this namespace, and store unknown jobs' runs in it."
-    )
-    job_mapping: dict[str, str] = Field(
-        {}, description="The job, as `namespace/name`, for each job name in the runs."
-    )
+    namespace: str = ""
+    """Match only jobs in this namespace, and store unknown jobs' runs in it."""
+    job_mapping: dict[str, str] = Field({})
+    """The job, as `namespace/name`, for each job name in the runs."""
 
 
 class RefusedRow(ResponseModel):

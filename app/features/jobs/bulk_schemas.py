@@ -15,35 +15,25 @@ class BulkRequest(ApiModel):
     do: Literal[
         "change", "replace", "run", "enable", "disable", "pause", "resume", "delete", "undo"
     ]
-    jobs: list[str] = Field(
-        default=[], description="The jobs, each by ID or as namespace/name. At most 1,000."
-    )
-    change: dict[str, Any] | None = Field(
-        None,
-        description=(
-            "A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."
-        ),
-    )
-    find: str | None = Field(
-        None,
-        description=(
-            "The text that `replace` looks for in each job's target and description. Letter case "
-            "matters, and secrets are not searched."
-        ),
-    )
-    replacement: str | None = Field(None, description="The text that replaces `find`.")
-    versions: dict[str, int] | None = Field(
-        None,
-        description="Versions by job ID. A job that now has another version is skipped.",
-    )
-    pause: dict[str, str] | None = Field(
-        None, description="Settings for the `pause` action: `for` or `until`, and `note`."
-    )
-    pauses: list[str] | None = Field(
-        None, description="The pauses that `resume` may end. A job that has another is skipped."
-    )
-    batch: str | None = Field(None, description="The batch that the `undo` action reverts.")
-    note: str = Field("", description="Comment stored with each new job version.")
+    jobs: list[str] = Field(default=[])
+    """The jobs, each by ID or as namespace/name. At most 1,000."""
+    change: dict[str, Any] | None = None
+    """A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."""
+    find: str | None = None
+    """The text that `replace` looks for in each job's target and description. Letter case matters,
+    and secrets are not searched."""
+    replacement: str | None = None
+    """The text that replaces `find`."""
+    versions: dict[str, int] | None = None
+    """Versions by job ID. A job that now has another version is skipped."""
+    pause: dict[str, str] | None = None
+    """Settings for the `pause` action: `for` or `until`, and `note`."""
+    pauses: list[str] | None = None
+    """The pauses that `resume` may end. A job that has another is skipped."""
+    batch: str | None = None
+    """The batch that the `undo` action reverts."""
+    note: str = ""
+    """Comment stored with each new job version."""
 
 
 class BulkChanged(ResponseModel):

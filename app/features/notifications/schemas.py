@@ -94,4 +94,5 @@ class Sent(ResponseModel):
 class UnsavedChannel(ApiModel):
     """A request to test a notification channel that has not been saved."""
 
-    channel: dict[str, Any] = Field(description="The document that would create the channel.")
+    channel: dict[str, Any]
+    """The document that would create the channel."""

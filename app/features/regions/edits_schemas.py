@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel, renamed
 
 
@@ -70,12 +68,9 @@ class Decision(ApiModel):
     """A user's resolution of an edit conflict between regions."""
 
     conflict: str
-    take: Literal["present", "edit"] = Field(
-        description=(
-            "Which version to use in all regions: the current one (present) or the overruled one "
-            "(edit)."
-        )
-    )
+    take: Literal["present", "edit"]
+    """Which version to use in all regions: the current one (present) or the overruled one
+    (edit)."""
 
 
 class DecidedConflict(ResponseModel):
@@ -88,7 +83,8 @@ class DecidedConflict(ResponseModel):
 class Things(ApiModel):
     """The shared jobs and resources that another region requests."""
 
-    things: list[str] = Field(description="Up to 500 keys, such as job/default/backup.")
+    things: list[str]
+    """Up to 500 keys, such as job/default/backup."""
 
 
 class SharedDocuments(ResponseModel):

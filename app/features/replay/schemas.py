@@ -64,29 +64,20 @@ class ReplayQuestion(ApiModel):
     """
 
     execution_id: str | None = None
-    session: dict[str, Any] | None = Field(
-        None, description="A replay session that was exported earlier."
-    )
-    recording: str | None = Field(
-        None,
-        description="The recording name that the server returned for a session sent earlier.",
-    )
-    cursor: int = Field(
-        0, description="Number of steps taken so far. 0 is the position before the first step."
-    )
-    breakpoints: list[str] = Field(
-        [],
-        description=(
-            "Breakpoints, each a step number such as `5`, `kind response`, `error`, or a condition."
-        ),
-    )
+    session: dict[str, Any] | None = None
+    """A replay session that was exported earlier."""
+    recording: str | None = None
+    """The recording name that the server returned for a session sent earlier."""
+    cursor: int = 0
+    """Number of steps taken so far. 0 is the position before the first step."""
+    breakpoints: list[str] = Field([])
+    """Breakpoints, each a step number such as `5`, `kind response`, `error`, or a condition."""
     watches: list[str] = Field([])
     move: Literal["forward", "back", "goto", "continue", "restart"] | None = None
-    to: int | None = Field(
-        None,
-        description="The target step of `goto`, or the furthest step that `continue` may reach.",
-    )
-    around: int = Field(0, description="Number of steps to list around the cursor, at most 200.")
+    to: int | None = None
+    """The target step of `goto`, or the furthest step that `continue` may reach."""
+    around: int = 0
+    """Number of steps to list around the cursor, at most 200."""
 
 
 class ReplayPlace(ResponseModel):

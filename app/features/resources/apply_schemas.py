@@ -16,17 +16,12 @@ class DocumentsToApply(ApiModel):
     """The desired state of jobs and resources, each identified by kind, namespace and name."""
 
     documents: list[dict[str, Any]] = Field(
-        min_length=1,
-        max_length=limits.APPLIED_DOCUMENTS.maximum,
-        description="The documents to apply. A document without `kind` is a job.",
+        min_length=1, max_length=limits.APPLIED_DOCUMENTS.maximum
     )
-    planned: list[str] = Field(
-        [],
-        description=(
-            "In a dry run of one part of a large input: what the earlier parts create, each as "
-            "`KIND/NAME` with the `name` of its result. Jobs may refer to these."
-        ),
-    )
+    """The documents to apply. A document without `kind` is a job."""
+    planned: list[str] = Field([])
+    """In a dry run of one part of a large input: what the earlier parts create, each as `KIND/NAME`
+    with the `name` of its result. Jobs may refer to these."""
 
 
 class AppliedDocument(ResponseModel):

@@ -10,9 +10,8 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 class JobsToMove(ApiModel):
     """The jobs whose inline secrets should be moved to the secret store."""
 
-    jobs: list[str] = Field(
-        [], description="Job IDs or namespace/name references. If empty, all jobs."
-    )
+    jobs: list[str] = Field([])
+    """Job IDs or namespace/name references. If empty, all jobs."""
 
 
 class MovedSecret(ResponseModel):

@@ -27,7 +27,8 @@ router = ApiRouter(prefix="/api/v1/cluster/tokens", needs="admin:users", tags=["
 class JoinTokenRequest(ApiModel):
     """Options for a new join token."""
 
-    role: Role = Field("node", description="What a machine becomes when it joins with the token.")
+    role: Role = "node"
+    """What a machine becomes when it joins with the token."""
     ttl: str = Field(
         DEFAULT_TTL, description=f"How long the token is valid, up to {limits.JOIN_TOKEN.amount}."
     )

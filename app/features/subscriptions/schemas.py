@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel, renamed
 
 
@@ -59,17 +57,9 @@ class SubscriptionStatus(SubscriptionState):
 class Resend(ApiModel):
     """A request to redeliver a subscription's events."""
 
-    since: str = Field(
-        "",
-        description=(
-            "Redeliver all events since this time (RFC 3339). By default, only undeliverable "
-            "events are sent again."
-        ),
-    )
-    new_keys: bool = Field(
-        False,
-        description=(
-            "With `since`, give the events new idempotency keys, so that a subscriber that "
-            "discards duplicates processes them again."
-        ),
-    )
+    since: str = ""
+    """Redeliver all events since this time (RFC 3339). By default, only undeliverable events are
+    sent again."""
+    new_keys: bool = False
+    """With `since`, give the events new idempotency keys, so that a subscriber that discards
+    duplicates processes them again."""

@@ -12,17 +12,14 @@ from app.api.envelope import ApiModel, ResponseModel
 class SwitchRequest(ApiModel):
     """A request to open or close a target's circuit breaker, by default for one hour."""
 
-    target: str = Field(description="Name of the target, as listed by GET /api/v1/targets/-/usage.")
-    reason: str = Field(
-        "",
-        description=(
-            "Reason for the change, shown to everyone whose runs are waiting for the target."
-        ),
-    )
-    for_: str | None = Field(
-        None, alias="for", description='How long the change lasts, such as "2h".'
-    )
-    until: str | None = Field(None, description="When the change ends (RFC 3339).")
+    target: str
+    """Name of the target, as listed by GET /api/v1/targets/-/usage."""
+    reason: str = ""
+    """Reason for the change, shown to everyone whose runs are waiting for the target."""
+    for_: str | None = Field(None, alias="for")
+    """How long the change lasts, such as "2h"."""
+    until: str | None = None
+    """When the change ends (RFC 3339)."""
 
 
 class TargetUse(ResponseModel):

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from pydantic import Field
-
 from app.api.envelope import ApiModel, ResponseModel, renamed
 
 
@@ -13,16 +11,16 @@ class SentEvent(ApiModel):
     """An event in CloudEvents 1.0 format. All fields are optional, and others are allowed."""
 
     specversion: str = "1.0"
-    id: str = Field(
-        "",
-        description=(
-            "ID of the event. Events with the same source and ID are processed only once."
-        ),
-    )
-    source: str = Field("", description="The sender of the event, such as /shop.")
-    type: str = Field("", description="Type of the event, such as com.example.order.paid.")
-    subject: str = Field("", description="The object that the event is about.")
-    time: str = Field("", description="Time at which the event occurred (RFC 3339).")
+    id: str = ""
+    """ID of the event. Events with the same source and ID are processed only once."""
+    source: str = ""
+    """The sender of the event, such as /shop."""
+    type: str = ""
+    """Type of the event, such as com.example.order.paid."""
+    subject: str = ""
+    """The object that the event is about."""
+    time: str = ""
+    """Time at which the event occurred (RFC 3339)."""
     data: Any = None
 
 

@@ -64,34 +64,27 @@ class SendRequest(ApiModel):
 
     url: str
     method: str | None = None
-    headers: dict[str, str | None] = Field(
-        {},
-        description=(
-            "Headers to override. Other headers are unchanged, and null removes a header."
-        ),
-    )
-    body: str | None = Field(
-        None, description="Replacement body. By default, the captured bytes are sent."
-    )
-    sign: SenderName | None = Field(
-        None, description="Sign the request again, using this webhook sender's signature scheme."
-    )
-    secret: str | None = Field(
-        None, description="Secret to sign the request with. Defaults to the request bin's secret."
-    )
+    headers: dict[str, str | None] = Field({})
+    """Headers to override. Other headers are unchanged, and null removes a header."""
+    body: str | None = None
+    """Replacement body. By default, the captured bytes are sent."""
+    sign: SenderName | None = None
+    """Sign the request again, using this webhook sender's signature scheme."""
+    secret: str | None = None
+    """Secret to sign the request with. Defaults to the request bin's secret."""
 
 
 class TestRequest(ApiModel):
     """An HTTP request to send as a test."""
 
     url: str
-    namespace: str = Field(
-        "default", description="The test may only call URLs that jobs in this namespace may call."
-    )
+    namespace: str = "default"
+    """The test may only call URLs that jobs in this namespace may call."""
     method: str = "GET"
     headers: dict[str, str] = Field({})
     body: str = ""
-    timeout: int = Field(30_000_000_000, description="Timeout in nanoseconds, at most 5 minutes.")
+    timeout: int = 30_000_000_000
+    """Timeout in nanoseconds, at most 5 minutes."""
     follow_redirects: bool = False
 
 
@@ -121,25 +114,15 @@ class TestResponse(ResponseModel):
 class DiagnosisRequest(ApiModel):
     """The sender and secret against which to check a captured request's signature."""
 
-    sender: SenderName | None = Field(
-        None,
-        description=(
-            "Expected webhook sender. Defaults to the request bin's sender, or the one that the "
-            "headers indicate."
-        ),
-    )
-    secret: str | None = Field(
-        None, description="Signing secret. Defaults to the secret of the request bin or trigger."
-    )
-    trigger: str | None = Field(
-        None,
-        description=(
-            "Check the signature with the settings of this trigger, given as namespace/name."
-        ),
-    )
-    computed: str | None = Field(
-        None, description="The signature that your own program computed, for comparison."
-    )
+    sender: SenderName | None = None
+    """Expected webhook sender. Defaults to the request bin's sender, or the one that the headers
+    indicate."""
+    secret: str | None = None
+    """Signing secret. Defaults to the secret of the request bin or trigger."""
+    trigger: str | None = None
+    """Check the signature with the settings of this trigger, given as namespace/name."""
+    computed: str | None = None
+    """The signature that your own program computed, for comparison."""
 
 
 class DiagnosisReason(ResponseModel):
@@ -192,4 +175,5 @@ class TurnedCapture(ResponseModel):
 class JobToAsk(ApiModel):
     """The job whose request is sent to a request bin."""
 
-    job: str = Field(description="The job, by ID or as namespace/name.")
+    job: str
+    """The job, by ID or as namespace/name."""

@@ -55,37 +55,44 @@ class WorkSelection(ApiModel):
     """A job's work on one day, or at one time."""
 
     job: str
-    at: str = Field(description="A date in the job's time zone, or the work's `scheduled_time`.")
-    through: str = Field("", description="The last date or time, if the selection is longer.")
+    at: str
+    """A date in the job's time zone, or the work's `scheduled_time`."""
+    through: str = ""
+    """The last date or time, if the selection is longer."""
 
 
 class RepairRequest(ApiModel):
     """The work to repair: that of some jobs in a period, or a selection."""
 
-    jobs: list[str] = Field([], description="Jobs, by ID or name.")
-    tags: list[str] = Field([], description="Also the jobs with all of these tags.")
-    namespace: str = Field("", description="Limits the tags. Alone, it selects all of its jobs.")
-    since: str = Field(
-        "7d", description="A duration before now, a time, or a date in each job's time zone."
-    )
-    until: str = Field("", description="The exclusive end, in the same forms. Default: now.")
-    selection: list[WorkSelection] = Field([], description="Used instead of jobs and a period.")
-    incidents: list[str] = Field([], description="Instead, the work that these incidents cost.")
-    which: Which = Field(
-        "outstanding",
-        description=(
-            "`outstanding` is failed and missed work. `incomplete` adds the fire times that were "
-            "skipped or never scheduled, and `all` also runs successful ones again."
-        ),
-    )
-    downstream: bool = Field(False, description="Includes the work that depends on this work.")
-    mark_done: bool = Field(False, description="Records the work as done instead of running it.")
-    force: bool = Field(False, description="Includes work that may already have had its effect.")
-    parallel: int = Field(10, ge=1, le=100, description="The most jobs that run at once.")
-    note: str = Field("", max_length=limits.NOTE.maximum, description="Needed with `mark_done`.")
-    plan: str = Field(
-        "", description="From a preview. The request is refused if it would now do other work."
-    )
+    jobs: list[str] = Field([])
+    """Jobs, by ID or name."""
+    tags: list[str] = Field([])
+    """Also the jobs with all of these tags."""
+    namespace: str = ""
+    """Limits the tags. Alone, it selects all of its jobs."""
+    since: str = "7d"
+    """A duration before now, a time, or a date in each job's time zone."""
+    until: str = ""
+    """The exclusive end, in the same forms. Default: now."""
+    selection: list[WorkSelection] = Field([])
+    """Used instead of jobs and a period."""
+    incidents: list[str] = Field([])
+    """Instead, the work that these incidents cost."""
+    which: Which = "outstanding"
+    """`outstanding` is failed and missed work. `incomplete` adds the fire times that were skipped
+    or never scheduled, and `all` also runs successful ones again."""
+    downstream: bool = False
+    """Includes the work that depends on this work."""
+    mark_done: bool = False
+    """Records the work as done instead of running it."""
+    force: bool = False
+    """Includes work that may already have had its effect."""
+    parallel: int = Field(10, ge=1, le=100)
+    """The most jobs that run at once."""
+    note: str = Field("", max_length=limits.NOTE.maximum)
+    """Needed with `mark_done`."""
+    plan: str = ""
+    """From a preview. The request is refused if it would now do other work."""
 
 
 class RepairItem(WorkIdentity):

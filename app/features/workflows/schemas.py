@@ -82,29 +82,18 @@ class Workflows(ResponseModel):
 class Restart(ApiModel):
     """Options for resuming a finished workflow run."""
 
-    from_: list[str] = Field(
-        [],
-        alias="from",
-        description="The steps to resume from. Defaults to the steps that failed.",
-    )
-    repeat_changed: bool = Field(
-        False,
-        description=(
-            "Repeat the successful steps whose definitions or values have changed. Otherwise, "
-            "they are reused with a warning, and only conditions and approvals are decided again."
-        ),
-    )
-    reuse: list[str] = Field(
-        [], description="Steps to reuse although their definitions or values have changed."
-    )
-    inputs: dict[str, Any] = Field({}, description="Inputs that override those of the earlier run.")
-    force: bool = Field(
-        False,
-        description=(
-            "Resume even if the run was resumed before, or if an at_most_once step may "
-            "already have taken effect."
-        ),
-    )
+    from_: list[str] = Field([], alias="from")
+    """The steps to resume from. Defaults to the steps that failed."""
+    repeat_changed: bool = False
+    """Repeat the successful steps whose definitions or values have changed. Otherwise, they are
+    reused with a warning, and only conditions and approvals are decided again."""
+    reuse: list[str] = Field([])
+    """Steps to reuse although their definitions or values have changed."""
+    inputs: dict[str, Any] = Field({})
+    """Inputs that override those of the earlier run."""
+    force: bool = False
+    """Resume even if the run was resumed before, or if an at_most_once step may already have taken
+    effect."""
 
 
 class ResumeStep(ResponseModel):
@@ -134,16 +123,17 @@ class StepAnswer(ApiModel):
 class StepSkip(ApiModel):
     """Why a workflow run continues without a step."""
 
-    note: str = Field(
-        min_length=1, max_length=500, pattern=r"\S", description="The reason, for the audit log."
-    )
-    force: bool = Field(False, description="Resume a finished run even if that may repeat work.")
+    note: str = Field(min_length=1, max_length=500, pattern=r"\S")
+    """The reason, for the audit log."""
+    force: bool = False
+    """Resume a finished run even if that may repeat work."""
 
 
 class StepDone(StepSkip):
     """Why a workflow step counts as done, and its result."""
 
-    output: Any = Field(None, description="The output that later steps read.")
+    output: Any = None
+    """The output that later steps read."""
 
 
 class ItemCounts(ResponseModel):

@@ -24,16 +24,9 @@ class Deed(StrEnum):
 class AttestationSpec(Spec):
     """A statement that a compliance activity was performed, with its date and evidence."""
 
-    deed: Annotated[Deed, Field(description="The compliance activity that was performed.")]
-    done_on: Annotated[
-        date,
-        Field(description="The date on which the activity was performed, such as 2026-12-01."),
-    ]
-    evidence: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=2_000,
-            description="The result of the activity, or where its evidence is stored.",
-        ),
-    ]
+    deed: Deed
+    """The compliance activity that was performed."""
+    done_on: date
+    """The date on which the activity was performed, such as 2026-12-01."""
+    evidence: Annotated[str, Field(min_length=1, max_length=2_000)]
+    """The result of the activity, or where its evidence is stored."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Self
+from typing import Final, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import field_validator, model_validator
 
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.durations import parse_duration
@@ -24,30 +24,17 @@ EVERY_DEFAULT: Final = "1h"
 class BackupSpec(Placed):
     """Continuous backups of the cluster to a bucket or directory, for point-in-time restore."""
 
-    every: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How often a full snapshot of the cluster is copied and verified. Changes in "
-                "between are copied every minute."
-            )
-        ),
-    ] = EVERY_DEFAULT
-    daily_at: Annotated[
-        str,
-        Field(
-            description=(
-                "The time of day at which a full snapshot is taken, such as 02:00. It replaces "
-                "`every`."
-            )
-        ),
-    ] = ""
-    timezone: Annotated[TimeZone, Field(description="The IANA time zone of `daily_at`.")] = "UTC"
-    keep: Annotated[
-        Duration,
-        Field(description="The minimum period for which backups are retained and can be restored."),
-    ] = "30d"
-    enabled: Annotated[bool, Field(description="Whether new backups are written.")] = True
+    every: Duration = EVERY_DEFAULT
+    """How often a full snapshot of the cluster is copied and verified. Changes in between are
+    copied every minute."""
+    daily_at: str = ""
+    """The time of day at which a full snapshot is taken, such as 02:00. It replaces `every`."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone of `daily_at`."""
+    keep: Duration = "30d"
+    """The minimum period for which backups are retained and can be restored."""
+    enabled: bool = True
+    """Whether new backups are written."""
     description: Description = ""
 
     @field_validator("every", "keep")

@@ -24,33 +24,15 @@ class BaselineSpec(Spec):
 
     documents: Annotated[
         tuple[dict[str, Any], ...],
-        Field(
-            min_length=1,
-            max_length=limits.BASELINE_DOCUMENTS.maximum,
-            description=(
-                "The documents to apply, in the format of chronosctl apply and each with its "
-                "kind. Refer to secrets by name."
-            ),
-        ),
+        Field(min_length=1, max_length=limits.BASELINE_DOCUMENTS.maximum),
     ]
-    clusters: Annotated[
-        Labels,
-        Field(
-            description=(
-                "Apply the baseline only to clusters with these labels. If empty, apply it to "
-                "all clusters."
-            )
-        ),
-    ] = Field(default_factory=dict)
-    drift: Annotated[
-        Literal["heal", "report"],
-        Field(
-            description=(
-                "What to do when a cluster's copy is changed. heal: revert the change. report: "
-                "only show it."
-            )
-        ),
-    ] = "heal"
+    """The documents to apply, in the format of chronosctl apply and each with its kind. Refer to
+    secrets by name."""
+    clusters: Labels = Field(default_factory=dict)
+    """Apply the baseline only to clusters with these labels. If empty, apply it to all clusters."""
+    drift: Literal["heal", "report"] = "heal"
+    """What to do when a cluster's copy is changed. heal: revert the change. report: only show
+    it."""
     description: Description = ""
 
     @field_validator("documents")

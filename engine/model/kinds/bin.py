@@ -38,32 +38,20 @@ The node either sets them itself, or they would change how browsers treat its ot
 class PlayedAnswer(Checked):
     """A request bin's response: its content, its timing and any simulated connection failure."""
 
-    status: Annotated[
-        int, Field(ge=200, le=599, description="The HTTP status of the response.")
-    ] = 200
+    status: Annotated[int, Field(ge=200, le=599)] = 200
+    """The HTTP status of the response."""
     # never mutated
     headers: Annotated[
         dict[str, str], Field(max_length=HEADERS_MAX, description="The response headers.")
     ] = {}  # noqa: RUF012
-    body: Annotated[
-        str, Field(max_length=limits.BIN_RESPONSE.maximum, description="The response body.")
-    ] = ""
-    delay: Annotated[
-        Duration, Field(description="How long to wait before responding, up to 5m.")
-    ] = ""
-    body_time: Annotated[
-        Duration,
-        Field(description="How long to take to send the response body in pieces, up to 5m."),
-    ] = ""
-    drop: Annotated[
-        Literal["", "before", "within"],
-        Field(
-            description=(
-                "Drop the connection before the response (before) or partway through its body "
-                "(within)."
-            )
-        ),
-    ] = ""
+    body: Annotated[str, Field(max_length=limits.BIN_RESPONSE.maximum)] = ""
+    """The response body."""
+    delay: Duration = ""
+    """How long to wait before responding, up to 5m."""
+    body_time: Duration = ""
+    """How long to take to send the response body in pieces, up to 5m."""
+    drop: Literal["", "before", "within"] = ""
+    """Drop the connection before the response (before) or partway through its body (within)."""
 
     @field_validator("headers")
     @classmethod
@@ -89,46 +77,21 @@ class PlayedAnswer(Checked):
 class BinSpec(Spec):
     """A request bin, which records requests so you can inspect, resend or turn them into jobs."""
 
-    answers: Annotated[
-        tuple[PlayedAnswer, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The responses to send, in order; the last one repeats. Each can set status, "
-                "headers, body, delay, body_time and drop. Each node follows the list "
-                "separately, and starts again after an edit. If empty, the bin responds with "
-                "200."
-            ),
-        ),
-    ] = ()
-    webhook: Annotated[
-        Literal[""] | SenderName,
-        Field(description="The webhook sender whose signatures are verified as requests arrive."),
-    ] = ""
-    secret: Annotated[
-        SecretStr,
-        Field(description="The secret with which the webhook sender signs its requests."),
-    ] = SecretStr("")
-    keep: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=limits.BIN_CAPTURES.maximum,
-            description="The number of requests that each node retains for this bin.",
-        ),
-    ] = 1_000
-    keep_for: Annotated[
-        Duration, Field(description="How long recorded requests are retained, up to 90d.")
-    ] = "7d"
-    rate: Annotated[
-        str,
-        Field(
-            description=(
-                "The rate limit per node, such as 100/m, or off. Requests over the limit get "
-                "a 429 response."
-            )
-        ),
-    ] = "20000/m"
+    answers: Annotated[tuple[PlayedAnswer, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The responses to send, in order; the last one repeats. Each can set status, headers, body,
+    delay, body_time and drop. Each node follows the list separately, and starts again after an
+    edit. If empty, the bin responds with 200."""
+    webhook: Literal[""] | SenderName = ""
+    """The webhook sender whose signatures are verified as requests arrive."""
+    secret: SecretStr = SecretStr("")
+    """The secret with which the webhook sender signs its requests."""
+    keep: Annotated[int, Field(ge=1, le=limits.BIN_CAPTURES.maximum)] = 1_000
+    """The number of requests that each node retains for this bin."""
+    keep_for: Duration = "7d"
+    """How long recorded requests are retained, up to 90d."""
+    rate: str = "20000/m"
+    """The rate limit per node, such as 100/m, or off. Requests over the limit get a 429
+    response."""
     description: Description = ""
 
     @staticmethod

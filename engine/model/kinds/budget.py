@@ -27,38 +27,20 @@ AMOUNT_MIN: Final = 1e-15
 class BudgetSpec(Spec):
     """A spending limit that alerts before it is exceeded; without filters, it covers all jobs."""
 
-    amount: Annotated[
-        float, Field(gt=0, le=1e12, description="The budget for each period, in dollars.")
-    ]
-    period: Annotated[
-        Literal["day", "week", "month", "quarter", "year"],
-        Field(description="The calendar period to which the amount applies."),
-    ] = "month"
-    timezone: Annotated[
-        TimeZone, Field(description="The IANA time zone in which periods begin and end.")
-    ] = "UTC"
-    namespaces: Annotated[
-        Names,
-        Field(
-            description="Count only the jobs in these namespaces.",
-            json_schema_extra=reference_schema("namespace"),
-        ),
-    ] = ()
-    teams: Annotated[
-        Names,
-        Field(
-            description="Count only the jobs in namespaces that these teams own.",
-            json_schema_extra=reference_schema("team"),
-        ),
-    ] = ()
+    amount: Annotated[float, Field(gt=0, le=1e12)]
+    """The budget for each period, in dollars."""
+    period: Literal["day", "week", "month", "quarter", "year"] = "month"
+    """The calendar period to which the amount applies."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone in which periods begin and end."""
+    namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()
+    """Count only the jobs in these namespaces."""
+    teams: Annotated[Names, Field(json_schema_extra=reference_schema("team"))] = ()
+    """Count only the jobs in namespaces that these teams own."""
     jobs: JobNames = ()
     tags: JobTags = ()
-    alert_at: Annotated[
-        int,
-        Field(
-            ge=1, le=100, description="The percentage of the budget at which an alert is raised."
-        ),
-    ] = 80
+    alert_at: Annotated[int, Field(ge=1, le=100)] = 80
+    """The percentage of the budget at which an alert is raised."""
     description: Description = ""
 
     @field_validator("amount")

@@ -53,23 +53,12 @@ class ChannelSpec(Spec):
     `alertmanager+http://host:9093`, or an Apprise URL.
     """
 
-    address: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "Where notifications are sent: smtp://user:password@host:587?to=ops@example.com, a "
-                "Slack or other webhook URL, pagerduty://KEY, alertmanager+http://host:9093, or an "
-                "Apprise URL. Write-only."
-            )
-        ),
-    ]
-    where: Annotated[
-        str,
-        Field(
-            description="The part of the channel's address that is not secret. Read-only.",
-            json_schema_extra={"readOnly": True},
-        ),
-    ] = ""
+    address: SecretStr
+    """Where notifications are sent: smtp://user:password@host:587?to=ops@example.com, a Slack or
+    other webhook URL, pagerduty://KEY, alertmanager+http://host:9093, or an Apprise URL.
+    Write-only."""
+    where: Annotated[str, Field(json_schema_extra={"readOnly": True})] = ""
+    """The part of the channel's address that is not secret. Read-only."""
     description: Description = ""
     subject: Annotated[
         str,
@@ -78,9 +67,8 @@ class ChannelSpec(Spec):
             description=f"The subject of alerts, in which these are replaced: {_FIELD_LIST}.",
         ),
     ] = ""
-    reports_only: Annotated[
-        bool, Field(description="Send no alerts to the channel, unless an alert rule names it.")
-    ] = False
+    reports_only: bool = False
+    """Send no alerts to the channel, unless an alert rule names it."""
 
     @field_validator("subject")
     @classmethod

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from base64 import b64decode
-from typing import Annotated, Literal, Self
+from typing import Literal, Self
 
-from pydantic import Field, SecretStr, model_validator
+from pydantic import SecretStr, model_validator
 
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
@@ -22,16 +22,11 @@ class ChatSpec(Spec):
     accepted alongside the old one until you delete that.
     """
 
-    service: Annotated[Literal["slack", "teams"], Field(description="The chat service.")]
-    secret: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "The Slack app's signing secret, or the security token of the Teams outgoing "
-                "webhook. Write-only."
-            )
-        ),
-    ]
+    service: Literal["slack", "teams"]
+    """The chat service."""
+    secret: SecretStr
+    """The Slack app's signing secret, or the security token of the Teams outgoing webhook.
+    Write-only."""
     description: Description = ""
 
     @model_validator(mode="after")

@@ -17,46 +17,21 @@ Labels = Annotated[dict[str, str], Field(max_length=50)]
 class ClusterSpec(Spec):
     """Another Chronos cluster that this cluster manages as part of its fleet."""
 
-    connection: Annotated[
-        ConnectionName,
-        Field(
-            description=(
-                "The connection to the cluster. It lists the node addresses, separated by "
-                "commas, and has one of that cluster's API keys as its password."
-            ),
-        ),
-    ]
+    connection: ConnectionName
+    """The connection to the cluster. It lists the node addresses, separated by commas, and has one
+    of that cluster's API keys as its password."""
     console: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            pattern=r"^(https?://[^\s/?#@]+(/[^\s?#]*)?)?$",
-            description="The URL of the cluster's console.",
-        ),
+        str, Field(max_length=2_000, pattern=r"^(https?://[^\s/?#@]+(/[^\s?#]*)?)?$")
     ] = ""
-    labels: Annotated[
-        Labels, Field(description="Labels used to select the cluster, such as region: eu.")
-    ] = Field(default_factory=dict)
-    wave: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=1_000,
-            description=(
-                "The cluster's upgrade wave. Lower waves go first, and clusters in the same wave "
-                "are upgraded together."
-            ),
-        ),
-    ] = 0
-    proof: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long the cluster must stay healthy on a new version before the next upgrade "
-                "wave starts."
-            )
-        ),
-    ] = "1h"
+    """The URL of the cluster's console."""
+    labels: Labels = Field(default_factory=dict)
+    """Labels used to select the cluster, such as region: eu."""
+    wave: Annotated[int, Field(ge=0, le=1_000)] = 0
+    """The cluster's upgrade wave. Lower waves go first, and clusters in the same wave are upgraded
+    together."""
+    proof: Duration = "1h"
+    """How long the cluster must stay healthy on a new version before the next upgrade wave
+    starts."""
     description: Description = ""
 
     @field_validator("connection")

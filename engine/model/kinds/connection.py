@@ -88,152 +88,60 @@ ConnectionName = Annotated[
 class ConnectionSpec(Spec):
     """A server's address and credentials, which jobs refer to in their `connection` field."""
 
-    url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            description=(
-                "The server's URL, such as nats://host:4222 or amqps://host/vhost. Some "
-                "protocols accept several hosts, separated by commas."
-            ),
-        ),
-    ]
-    auth: Annotated[
-        Auth,
-        Field(
-            description=(
-                "The authentication method. bearer: the password is a token. header: the "
-                "password is sent in the header named by username. oauth2: client "
-                "credentials. aws: requests are signed with SigV4. google, azure: a service "
-                "account or an application. All methods except password are for HTTP only."
-            )
-        ),
-    ] = "password"
-    username: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description=(
-                "The user name, client ID (oauth2, azure), access key ID (aws) or header "
-                "name (header)."
-            ),
-        ),
-    ] = ""
-    password: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "The password, token, client secret (oauth2, azure), secret access key "
-                "(aws), service account JSON key (google) or SSH key passphrase. Write-only."
-            )
-        ),
-    ] = SecretStr("")
-    session_token: Annotated[
-        SecretStr,
-        Field(description="The session token of a temporary access key (aws). Write-only."),
-    ] = SecretStr("")
-    node_identity: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether to use the node's own cloud identity instead of a password (aws, google, "
-                "azure). The node's operator must allow this for the namespace."
-            )
-        ),
-    ] = False
-    role: Annotated[
-        str,
-        Field(
-            max_length=2_048,
-            pattern=r"^(arn:[\w-]+:iam::\d*:role/\S+)?$",
-            description=(
-                "The ARN of an IAM role to assume with the access key or the node's identity (aws)."
-            ),
-        ),
-    ] = ""
-    external_id: Annotated[
-        str,
-        Field(max_length=1_224, description="The external ID that the role requires (aws)."),
-    ] = ""
-    token_url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            pattern=r"^(https?://\S+)?$",
-            description=(
-                "The URL from which oauth2 authentication requests tokens. For aws, the STS "
-                "endpoint at which the role is assumed, if it is not the default."
-            ),
-        ),
-    ] = ""
-    tenant: Annotated[
-        str,
-        Field(
-            max_length=200,
-            pattern=r"^[\w.-]*$",
-            description="The Azure directory (tenant) to authenticate with.",
-        ),
-    ] = ""
-    scope: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            description=(
-                "The scope of the access token (oauth2, google, azure). For aws, the region "
-                "and service, such as eu-west-1/sqs, if the host name does not contain them."
-            ),
-        ),
-    ] = ""
-    audience: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            description=(
-                "The audience of the access token, if the server requires one (oauth2, google), "
-                "or the name of an EKS cluster (aws)."
-            ),
-        ),
-    ] = ""
-    ca: Annotated[Pem, Field(description="Additional trusted certificate authorities, as PEM.")] = (
-        ""
-    )
-    certificate: Annotated[Pem, Field(description="The TLS client certificate, as PEM.")] = ""
+    url: Annotated[str, Field(max_length=2_000)]
+    """The server's URL, such as nats://host:4222 or amqps://host/vhost. Some protocols accept
+    several hosts, separated by commas."""
+    auth: Auth = "password"
+    """The authentication method. bearer: the password is a token. header: the password is sent in
+    the header named by username. oauth2: client credentials. aws: requests are signed with SigV4.
+    google, azure: a service account or an application. All methods except password are for HTTP
+    only."""
+    username: Annotated[str, Field(max_length=500)] = ""
+    """The user name, client ID (oauth2, azure), access key ID (aws) or header name (header)."""
+    password: SecretStr = SecretStr("")
+    """The password, token, client secret (oauth2, azure), secret access key (aws), service account
+    JSON key (google) or SSH key passphrase. Write-only."""
+    session_token: SecretStr = SecretStr("")
+    """The session token of a temporary access key (aws). Write-only."""
+    node_identity: bool = False
+    """Whether to use the node's own cloud identity instead of a password (aws, google, azure). The
+    node's operator must allow this for the namespace."""
+    role: Annotated[str, Field(max_length=2_048, pattern=r"^(arn:[\w-]+:iam::\d*:role/\S+)?$")] = ""
+    """The ARN of an IAM role to assume with the access key or the node's identity (aws)."""
+    external_id: Annotated[str, Field(max_length=1_224)] = ""
+    """The external ID that the role requires (aws)."""
+    token_url: Annotated[str, Field(max_length=2_000, pattern=r"^(https?://\S+)?$")] = ""
+    """The URL from which oauth2 authentication requests tokens. For aws, the STS endpoint at which
+    the role is assumed, if it is not the default."""
+    tenant: Annotated[str, Field(max_length=200, pattern=r"^[\w.-]*$")] = ""
+    """The Azure directory (tenant) to authenticate with."""
+    scope: Annotated[str, Field(max_length=2_000)] = ""
+    """The scope of the access token (oauth2, google, azure). For aws, the region and service, such
+    as eu-west-1/sqs, if the host name does not contain them."""
+    audience: Annotated[str, Field(max_length=2_000)] = ""
+    """The audience of the access token, if the server requires one (oauth2, google), or the name of
+    an EKS cluster (aws)."""
+    ca: Pem = ""
+    """Additional trusted certificate authorities, as PEM."""
+    certificate: Pem = ""
+    """The TLS client certificate, as PEM."""
     private_key: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "The private key of the client certificate, as PEM, or an SSH private key as "
-                "written by ssh-keygen. Write-only."
-            ),
-            json_schema_extra={"maxLength": limits.CERTIFICATE.maximum},
-        ),
+        SecretStr, Field(json_schema_extra={"maxLength": limits.CERTIFICATE.maximum})
     ] = SecretStr("")
+    """The private key of the client certificate, as PEM, or an SSH private key as written by
+    ssh-keygen. Write-only."""
     host_keys: Annotated[
         str,
         AfterValidator(_are_host_keys),
-        Field(
-            max_length=limits.CERTIFICATE.maximum,
-            description=(
-                "The SSH server's trusted keys: fingerprints such as SHA256:..., or "
-                "known_hosts lines, including @cert-authority lines."
-            ),
-            json_schema_extra={"x-typed": True},
-        ),
+        Field(max_length=limits.CERTIFICATE.maximum, json_schema_extra={"x-typed": True}),
     ] = ""
-    descriptors: Annotated[
-        Base64,
-        Field(
-            max_length=limits.GRPC_DESCRIPTORS.maximum,
-            description=(
-                "The descriptor set for a gRPC server without reflection, as written by "
-                "protoc --include_imports --descriptor_set_out. In documents, encode it as "
-                "base64."
-            ),
-        ),
-    ] = ""
-    description: Annotated[
-        str, Field(max_length=2_000, description="A description of the server.")
-    ] = ""
+    """The SSH server's trusted keys: fingerprints such as SHA256:..., or known_hosts lines,
+    including @cert-authority lines."""
+    descriptors: Annotated[Base64, Field(max_length=limits.GRPC_DESCRIPTORS.maximum)] = ""
+    """The descriptor set for a gRPC server without reflection, as written by protoc
+    --include_imports --descriptor_set_out. In documents, encode it as base64."""
+    description: Annotated[str, Field(max_length=2_000)] = ""
+    """A description of the server."""
 
     @field_validator("url")
     @classmethod

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Final
 
-from pydantic import Field, field_validator
+from pydantic import field_validator
 
 from engine.core.durations import parse_duration
 from engine.model.kinds import kind
@@ -18,17 +18,10 @@ AFTER_US_MIN: Final = 86_400_000_000
 class DepotSpec(Placed):
     """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
 
-    after: Annotated[
-        Duration, Field(description="The age at which attempts are moved to cold storage.")
-    ] = "30d"
-    enabled: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether attempts are moved. Those that were already moved can still be read."
-            )
-        ),
-    ] = True
+    after: Duration = "30d"
+    """The age at which attempts are moved to cold storage."""
+    enabled: bool = True
+    """Whether attempts are moved. Those that were already moved can still be read."""
     description: Description = ""
 
     @field_validator("after")

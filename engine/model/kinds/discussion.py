@@ -20,14 +20,7 @@ AUTHOR_DELETED: Final = "author_deleted"
 class DiscussionSpec(Spec):
     """A comment thread on a job, a run or an anomaly, written with `chronosctl job comment`."""
 
-    about: Annotated[
-        str,
-        Field(
-            pattern=rf"^({'|'.join(ABOUT)})/[\w.-]+$",
-            max_length=120,
-            description="The subject of the discussion: job/ID, run/ID or finding/ID.",
-        ),
-    ]
-    job: Annotated[
-        str, Field(max_length=120, description="The ID of the job that the discussion concerns.")
-    ] = ""
+    about: Annotated[str, Field(pattern=rf"^({'|'.join(ABOUT)})/[\w.-]+$", max_length=120)]
+    """The subject of the discussion: job/ID, run/ID or finding/ID."""
+    job: Annotated[str, Field(max_length=120)] = ""
+    """The ID of the job that the discussion concerns."""

@@ -17,49 +17,20 @@ APPROVED_BY: Final = "approved_by"
 class ExceptionSpec(Spec):
     """A temporary exemption from a policy, requested by one user and approved by another."""
 
-    policy: Annotated[
-        str,
-        Field(min_length=1, description="The ID of the policy to which the exception applies."),
-    ]
-    rule: Annotated[
-        str,
-        Field(
-            description=(
-                "The policy rule to which the exception applies. If empty, it applies to all rules."
-            )
-        ),
-    ] = ""
-    about: Annotated[
-        tuple[str, ...],
-        Field(
-            min_length=1,
-            max_length=1_000,
-            description=(
-                "The names or patterns that are exempt in the exception's namespace, such as "
-                "report-*."
-            ),
-        ),
-    ]
-    reason: Annotated[
-        str, Field(min_length=1, max_length=2_000, description="Why the exception is needed.")
-    ]
-    owner: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=200,
-            description="The user responsible for ending the exception.",
-        ),
-    ]
-    until: Annotated[str, Field(description="When the exception expires, as an RFC 3339 time.")]
-    approved_by: Annotated[
-        str,
-        Field(
-            description=(
-                "The user who approved the exception, or empty until it is approved. Read-only."
-            )
-        ),
-    ] = ""
+    policy: Annotated[str, Field(min_length=1)]
+    """The ID of the policy to which the exception applies."""
+    rule: str = ""
+    """The policy rule to which the exception applies. If empty, it applies to all rules."""
+    about: Annotated[tuple[str, ...], Field(min_length=1, max_length=1_000)]
+    """The names or patterns that are exempt in the exception's namespace, such as report-*."""
+    reason: Annotated[str, Field(min_length=1, max_length=2_000)]
+    """Why the exception is needed."""
+    owner: Annotated[str, Field(min_length=1, max_length=200)]
+    """The user responsible for ending the exception."""
+    until: str
+    """When the exception expires, as an RFC 3339 time."""
+    approved_by: str = ""
+    """The user who approved the exception, or empty until it is approved. Read-only."""
 
     @field_validator("until")
     @classmethod

@@ -24,111 +24,46 @@ LATENCY_US_MAX: Final = 1_000_000
 class ExperimentSpec(Spec):
     """A chaos experiment, which injects a fault to check that a namespace's jobs tolerate it."""
 
-    fault: Annotated[
-        str,
-        Field(
-            description=(
-                "The fault to inject. fails, hangs and slow affect the jobs' targets. The "
-                "others affect a node, and therefore all namespaces."
-            ),
-            json_schema_extra={"enum": [*FAULTS]},
-        ),
-    ]
+    fault: Annotated[str, Field(json_schema_extra={"enum": [*FAULTS]})]
+    """The fault to inject. fails, hangs and slow affect the jobs' targets. The others affect a
+    node, and therefore all namespaces."""
     jobs: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
-        Field(
-            min_length=1,
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The jobs whose attempts are affected: names or patterns in the experiment's "
-                "namespace, such as load-*."
-            ),
-        ),
+        Field(min_length=1, max_length=limits.LIST_ITEMS.maximum),
     ] = ("*",)
-    percent: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=100,
-            description=(
-                "The percentage of attempts to affect. For cpu and memory faults, the "
-                "percentage of the node's capacity to consume."
-            ),
-        ),
-    ] = 100
-    status: Annotated[
-        int,
-        Field(ge=400, le=599, description="The HTTP status code that a failing target returns."),
-    ] = 503
-    delay: Annotated[
-        Duration,
-        Field(
-            description=(
-                "The delay added to a slow target, disk or network link. For the clock "
-                "fault, how far the clock is set ahead."
-            )
-        ),
-    ] = "5s"
-    node: Annotated[
-        str,
-        Field(
-            max_length=200,
-            description=(
-                "The node to affect: its ID, leader, or follower for any node other than the "
-                "leader."
-            ),
-        ),
-    ] = FOLLOWER
+    """The jobs whose attempts are affected: names or patterns in the experiment's namespace, such
+    as load-*."""
+    percent: Annotated[int, Field(ge=1, le=100)] = 100
+    """The percentage of attempts to affect. For cpu and memory faults, the percentage of the node's
+    capacity to consume."""
+    status: Annotated[int, Field(ge=400, le=599)] = 503
+    """The HTTP status code that a failing target returns."""
+    delay: Duration = "5s"
+    """The delay added to a slow target, disk or network link. For the clock fault, how far the
+    clock is set ahead."""
+    node: Annotated[str, Field(max_length=200)] = FOLLOWER
+    """The node to affect: its ID, leader, or follower for any node other than the leader."""
     peers: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The nodes whose network links to the affected node are disrupted. If empty, "
-                "all nodes."
-            ),
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = ()
-    duration: Annotated[Duration, Field(description="How long the fault lasts, up to 1h.")] = "1m"
-    failed: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=100,
-            description="The percentage of runs that may fail, be skipped or be cancelled.",
-        ),
-    ] = 0
-    lateness: Annotated[
-        Duration, Field(description="The limit for the 99th percentile of how late runs start.")
-    ] = "5s"
-    mode: Annotated[
-        Literal["manual", "scheduled", "continuous"],
-        Field(
-            description=(
-                "When the experiment starts. manual: on request. scheduled: by its schedule. "
-                "continuous: repeatedly, with equally long pauses, until a limit is exceeded "
-                "or a user stops it."
-            )
-        ),
-    ] = "scheduled"
-    schedule: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description=(
-                "When the experiment starts automatically, such as 0 10 * * TUE. In "
-                "continuous mode, the minutes in which it may start, such as * 9-15 * * "
-                "MON-FRI."
-            ),
-        ),
-    ] = ""
-    timezone: Annotated[
-        str,
-        Field(max_length=100, description="The IANA time zone in which the schedule is evaluated."),
-    ] = "UTC"
-    enabled: Annotated[bool, Field(description="Whether the experiment's schedule is active.")] = (
-        True
-    )
+    """The nodes whose network links to the affected node are disrupted. If empty, all nodes."""
+    duration: Duration = "1m"
+    """How long the fault lasts, up to 1h."""
+    failed: Annotated[int, Field(ge=0, le=100)] = 0
+    """The percentage of runs that may fail, be skipped or be cancelled."""
+    lateness: Duration = "5s"
+    """The limit for the 99th percentile of how late runs start."""
+    mode: Literal["manual", "scheduled", "continuous"] = "scheduled"
+    """When the experiment starts. manual: on request. scheduled: by its schedule. continuous:
+    repeatedly, with equally long pauses, until a limit is exceeded or a user stops it."""
+    schedule: Annotated[str, Field(max_length=500)] = ""
+    """When the experiment starts automatically, such as 0 10 * * TUE. In continuous mode, the
+    minutes in which it may start, such as * 9-15 * * MON-FRI."""
+    timezone: Annotated[str, Field(max_length=100)] = "UTC"
+    """The IANA time zone in which the schedule is evaluated."""
+    enabled: bool = True
+    """Whether the experiment's schedule is active."""
     description: Description = ""
 
     def asks(self) -> tuple[str, ...]:

@@ -14,31 +14,16 @@ from engine.model.validation.checked import Names
 class HoldSpec(Spec):
     """A legal hold, which blocks the expiry of runs and the erasure of users while it exists."""
 
-    reason: Annotated[
-        str, Field(max_length=2_000, description="The legal case, or who requested the hold.")
-    ] = ""
-    namespaces: Annotated[
-        Names,
-        Field(description="The namespaces whose runs are held: names, or patterns such as pay-*."),
-    ] = ()
-    jobs: Annotated[
-        Names,
-        Field(
-            description=(
-                "The jobs whose runs are held: IDs, or names such as etl/*. A name without a / "
-                "matches in any namespace."
-            )
-        ),
-    ] = ()
-    people: Annotated[
-        Names,
-        Field(
-            description=(
-                "The users whose names are preserved, along with the runs of all jobs that they "
-                "changed or started."
-            )
-        ),
-    ] = ()
+    reason: Annotated[str, Field(max_length=2_000)] = ""
+    """The legal case, or who requested the hold."""
+    namespaces: Names = ()
+    """The namespaces whose runs are held: names, or patterns such as pay-*."""
+    jobs: Names = ()
+    """The jobs whose runs are held: IDs, or names such as etl/*. A name without a / matches in any
+    namespace."""
+    people: Names = ()
+    """The users whose names are preserved, along with the runs of all jobs that they changed or
+    started."""
 
     @model_validator(mode="after")
     def _holds_something(self) -> HoldSpec:

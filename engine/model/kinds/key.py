@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Annotated
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.user import Certificate, Namespaces, Roles
@@ -30,18 +30,10 @@ class KeySpec(Spec):
     description: Description = ""
     roles: Roles = ()
     namespaces: Namespaces = ()
-    owner: Annotated[
-        str,
-        Field(
-            description=(
-                "The user who owns the key. The key never has more permissions than that user."
-            )
-        ),
-    ] = ""
-    expires_at: Annotated[
-        str,
-        AfterValidator(_is_moment),
-        Field(description="When the key expires, as an RFC 3339 time. If empty, it never expires."),
-    ] = ""
+    owner: str = ""
+    """The user who owns the key. The key never has more permissions than that user."""
+    expires_at: Annotated[str, AfterValidator(_is_moment)] = ""
+    """When the key expires, as an RFC 3339 time. If empty, it never expires."""
     certificate: Certificate = ""
-    enabled: Annotated[bool, Field(description="Whether the key is accepted.")] = True
+    enabled: bool = True
+    """Whether the key is accepted."""

@@ -26,55 +26,23 @@ _QUOTA_MAX: Final = 10**15
 class NamespaceSpec(Spec):
     """A group of jobs with an owner and quotas. An undeclared namespace works and has no quotas."""
 
-    title: Annotated[str, Field(max_length=200, description="The namespace's display name.")] = ""
+    title: Annotated[str, Field(max_length=200)] = ""
+    """The namespace's display name."""
     description: Description = ""
-    owner: Annotated[
-        str, Field(max_length=128, description="The team that owns the namespace.")
-    ] = ""
-    labels: Annotated[
-        dict[str, str],
-        Field(max_length=200, description="Key-value pairs that describe the namespace."),
-    ] = Field(default_factory=dict)
-    quotas: Annotated[
-        dict[Quota, int],
-        Field(
-            description=(
-                "The namespace's limits: max_jobs, max_concurrent_jobs, max_executions_per_minute "
-                "and max_history_bytes. A quota that is not set is unlimited."
-            )
-        ),
-    ] = Field(default_factory=dict)
-    weight: Annotated[
-        float,
-        Field(
-            ge=0.01,
-            le=100,
-            description=(
-                "The namespace's relative share of dispatch capacity when there is not "
-                "enough for all."
-            ),
-        ),
-    ] = 1.0
-    allowed_hosts: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=limits.EGRESS_RULES.maximum,
-            description=(
-                "The hosts that the namespace's jobs, channels and connections may call, "
-                "such as api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If "
-                "empty, all hosts are allowed."
-            ),
-        ),
-    ] = ()
-    denied_hosts: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=limits.EGRESS_RULES.maximum,
-            description=(
-                "The hosts that the namespace may never call, even if allowed_hosts includes them."
-            ),
-        ),
-    ] = ()
+    owner: Annotated[str, Field(max_length=128)] = ""
+    """The team that owns the namespace."""
+    labels: Annotated[dict[str, str], Field(max_length=200)] = Field(default_factory=dict)
+    """Key-value pairs that describe the namespace."""
+    quotas: dict[Quota, int] = Field(default_factory=dict)
+    """The namespace's limits: max_jobs, max_concurrent_jobs, max_executions_per_minute and
+    max_history_bytes. A quota that is not set is unlimited."""
+    weight: Annotated[float, Field(ge=0.01, le=100)] = 1.0
+    """The namespace's relative share of dispatch capacity when there is not enough for all."""
+    allowed_hosts: Annotated[tuple[str, ...], Field(max_length=limits.EGRESS_RULES.maximum)] = ()
+    """The hosts that the namespace's jobs, channels and connections may call, such as
+    api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If empty, all hosts are allowed."""
+    denied_hosts: Annotated[tuple[str, ...], Field(max_length=limits.EGRESS_RULES.maximum)] = ()
+    """The hosts that the namespace may never call, even if allowed_hosts includes them."""
 
     @field_validator("allowed_hosts", "denied_hosts")
     @classmethod

@@ -27,66 +27,25 @@ from engine.model.validation.checked import (
 class PluginSpec(Spec):
     """A WebAssembly module that validates jobs and modifies their requests and responses."""
 
-    module: Annotated[
-        str,
-        Field(
-            pattern="^[0-9a-f]{64}$",
-            description=(
-                "The SHA-256 digest of the module that `chronosctl config plugin add` uploads."
-            ),
-        ),
-    ]
-    namespaces: Annotated[
-        Names,
-        Field(
-            description=(
-                "The namespaces to whose jobs the plugin applies. If empty, all namespaces."
-            ),
-            json_schema_extra=reference_schema("namespace"),
-        ),
-    ] = ()
+    module: Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
+    """The SHA-256 digest of the module that `chronosctl config plugin add` uploads."""
+    namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()
+    """The namespaces to whose jobs the plugin applies. If empty, all namespaces."""
     jobs: JobNames = ()
     tags: JobTags = ()
-    enabled: Annotated[bool, Field(description="Whether the plugin is called.")] = True
-    on_error: Annotated[
-        Literal["ignore", "fail"],
-        Field(
-            description=(
-                "What to do if the plugin fails or times out. ignore: continue without it. "
-                "fail: reject the document or fail the run."
-            )
-        ),
-    ] = "ignore"
-    timeout: Annotated[
-        Duration, Field(description="The CPU time limit for each plugin call, up to 1s.")
-    ] = "100ms"
-    memory: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=limits.PLUGIN_MEMORY.maximum,
-            description="The memory limit for each plugin instance, in MiB.",
-        ),
-    ] = 32
-    grants: Annotated[
-        tuple[Literal["clock", "random"], ...],
-        Field(
-            max_length=2,
-            description=(
-                "The system services that the plugin may use: the clock and random numbers."
-            ),
-        ),
-    ] = ()
-    settings: Annotated[
-        dict[str, Any],
-        Field(
-            default_factory=dict,
-            description=(
-                "Settings passed to the plugin on each call. Anyone who can view the plugin "
-                "can read them."
-            ),
-        ),
-    ]
+    enabled: bool = True
+    """Whether the plugin is called."""
+    on_error: Literal["ignore", "fail"] = "ignore"
+    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject the
+    document or fail the run."""
+    timeout: Duration = "100ms"
+    """The CPU time limit for each plugin call, up to 1s."""
+    memory: Annotated[int, Field(ge=1, le=limits.PLUGIN_MEMORY.maximum)] = 32
+    """The memory limit for each plugin instance, in MiB."""
+    grants: Annotated[tuple[Literal["clock", "random"], ...], Field(max_length=2)] = ()
+    """The system services that the plugin may use: the clock and random numbers."""
+    settings: Annotated[dict[str, Any], Field(default_factory=dict)]
+    """Settings passed to the plugin on each call. Anyone who can view the plugin can read them."""
     description: Description = ""
 
     @field_validator("timeout")

@@ -76,36 +76,22 @@ class Condition(Checked):
 
     model_config = ConfigDict(serialize_by_alias=True)
 
-    field: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description="The path of the field to compare, such as webhook.url or tags.team.",
-        ),
-    ] = ""
-    operator: Annotated[
-        Operator | None, Field(description="The comparison to apply to the field.")
-    ] = None
-    value: Annotated[Any, Field(description="The value with which the field is compared.")] = None
+    field: Annotated[str, Field(max_length=500)] = ""
+    """The path of the field to compare, such as webhook.url or tags.team."""
+    operator: Operator | None = None
+    """The comparison to apply to the field."""
+    value: Any = None
+    """The value with which the field is compared."""
     all: Annotated[
-        tuple[Condition, ...],
-        Field(
-            max_length=1_000,
-            validation_alias=AliasChoices("all", "and"),
-            description="Conditions that must all be true.",
-        ),
+        tuple[Condition, ...], Field(max_length=1_000, validation_alias=AliasChoices("all", "and"))
     ] = ()
+    """Conditions that must all be true."""
     any: Annotated[
-        tuple[Condition, ...],
-        Field(
-            max_length=1_000,
-            validation_alias=AliasChoices("any", "or"),
-            description="Conditions of which at least one must be true.",
-        ),
+        tuple[Condition, ...], Field(max_length=1_000, validation_alias=AliasChoices("any", "or"))
     ] = ()
-    not_: Annotated[
-        Condition | None, Field(alias="not", description="A condition that must be false.")
-    ] = None
+    """Conditions of which at least one must be true."""
+    not_: Annotated[Condition | None, Field(alias="not")] = None
+    """A condition that must be false."""
 
     @model_validator(mode="after")
     def _check_complete(self) -> Condition:
@@ -154,18 +140,15 @@ def _check_value(operator: Operator, value: Any) -> None:
 class PolicyRule(Checked):
     """A policy rule: a condition that must be true, and the message to show if it is not."""
 
-    id: Annotated[str, Field(max_length=200, description="The rule's ID.")] = ""
-    name: Annotated[
-        str, Field(max_length=200, description="The rule's display name. Defaults to its ID.")
-    ] = ""
+    id: Annotated[str, Field(max_length=200)] = ""
+    """The rule's ID."""
+    name: Annotated[str, Field(max_length=200)] = ""
+    """The rule's display name. Defaults to its ID."""
     description: Description = ""
-    condition: Annotated[
-        Condition | None,
-        Field(description="The condition that must be true. A rule without one always fails."),
-    ] = None
-    message: Annotated[
-        str, Field(max_length=500, description="The message shown when the rule is violated.")
-    ] = ""
+    condition: Condition | None = None
+    """The condition that must be true. A rule without one always fails."""
+    message: Annotated[str, Field(max_length=500)] = ""
+    """The message shown when the rule is violated."""
 
     @field_validator("condition")
     @classmethod
@@ -187,17 +170,13 @@ def _depth(condition: Condition) -> int:
 class PolicyTest(Checked):
     """A test case for a policy: a document, and whether the policy should deny it."""
 
-    document: Annotated[dict[str, Any], Field(description="The document to check.")]
-    denied: Annotated[bool, Field(description="Whether the policy should deny the document.")]
-    at: Annotated[
-        str,
-        Field(
-            description=(
-                "The RFC 3339 time at which to run the test. If empty, a time when the policy is "
-                "active is used."
-            )
-        ),
-    ] = ""
+    document: dict[str, Any]
+    """The document to check."""
+    denied: bool
+    """Whether the policy should deny the document."""
+    at: str = ""
+    """The RFC 3339 time at which to run the test. If empty, a time when the policy is active is
+    used."""
 
     @field_validator("at")
     @classmethod
@@ -212,79 +191,38 @@ Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 class PolicySpec(Spec):
     """A set of rules that jobs, runs or resources of another kind must satisfy."""
 
-    name: Annotated[str, Field(max_length=200, description="The policy's title.")] = ""
+    name: Annotated[str, Field(max_length=200)] = ""
+    """The policy's title."""
     description: Description = ""
-    type: Annotated[
-        str,
-        Field(
-            description=(
-                "What the policy checks: job, when a job is saved; execution, before each "
-                "run; or a resource kind, such as channel."
-            )
-        ),
-    ] = JOB
-    severity: Annotated[
-        Literal["error", "warning", "info"],
-        Field(description="The severity with which violations are reported."),
-    ] = "error"
-    action: Annotated[
-        Action,
-        Field(
-            description=(
-                "What happens when a rule is violated. deny: the request is rejected. warn "
-                "or audit: the response includes a warning, so among runs only manual ones "
-                "show it. allow: the violation appears only in previews."
-            )
-        ),
-    ] = Action.DENY
-    enabled: Annotated[bool, Field(description="Whether the policy is enforced.")] = True
-    namespaces: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=1_000,
-            description=(
-                "The namespaces that the policy covers, such as prod or team-*. If empty, all "
-                "namespaces."
-            ),
-        ),
-    ] = ()
-    tags: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=1_000,
-            description="Apply the policy only to jobs with one of these tags, such as tier:1.",
-        ),
-    ] = ()
-    hours: Annotated[
-        str, Field(description="Apply the policy only during these hours, such as 08:00-18:00.")
-    ] = ""
-    days: Annotated[
-        tuple[Day, ...], Field(description="Apply the policy only on these days, such as mon.")
-    ] = ()
-    timezone: Annotated[
-        TimeZone, Field(description="The IANA time zone of `hours` and `days`.")
-    ] = "UTC"
-    stops_runs: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether existing jobs that violate the policy are prevented from running."
-            )
-        ),
-    ] = False
-    rules: Annotated[
-        tuple[PolicyRule, ...],
-        Field(max_length=limits.POLICY_RULES.maximum, description="The rules to check."),
-    ]
-    metadata: Annotated[
-        dict[str, str], Field(description="Additional information about the policy.")
-    ] = Field(default_factory=dict)
-    tests: Annotated[
-        tuple[PolicyTest, ...],
-        Field(
-            max_length=1_000, description="Test cases, which must pass for the policy to be saved."
-        ),
-    ] = ()
+    type: str = JOB
+    """What the policy checks: job, when a job is saved; execution, before each run; or a resource
+    kind, such as channel."""
+    severity: Literal["error", "warning", "info"] = "error"
+    """The severity with which violations are reported."""
+    action: Action = Action.DENY
+    """What happens when a rule is violated. deny: the request is rejected. warn or audit: the
+    response includes a warning, so among runs only manual ones show it. allow: the violation
+    appears only in previews."""
+    enabled: bool = True
+    """Whether the policy is enforced."""
+    namespaces: Annotated[tuple[str, ...], Field(max_length=1_000)] = ()
+    """The namespaces that the policy covers, such as prod or team-*. If empty, all namespaces."""
+    tags: Annotated[tuple[str, ...], Field(max_length=1_000)] = ()
+    """Apply the policy only to jobs with one of these tags, such as tier:1."""
+    hours: str = ""
+    """Apply the policy only during these hours, such as 08:00-18:00."""
+    days: tuple[Day, ...] = ()
+    """Apply the policy only on these days, such as mon."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone of `hours` and `days`."""
+    stops_runs: bool = False
+    """Whether existing jobs that violate the policy are prevented from running."""
+    rules: Annotated[tuple[PolicyRule, ...], Field(max_length=limits.POLICY_RULES.maximum)]
+    """The rules to check."""
+    metadata: dict[str, str] = Field(default_factory=dict)
+    """Additional information about the policy."""
+    tests: Annotated[tuple[PolicyTest, ...], Field(max_length=1_000)] = ()
+    """Test cases, which must pass for the policy to be saved."""
 
     @field_validator("type")
     @classmethod

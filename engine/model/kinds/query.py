@@ -46,12 +46,12 @@ def _without_empty(document: Any, *lower_case: str) -> Any:
 class QueryParameter(Checked):
     """A `$name` parameter of a saved query. It is required unless it has a default."""
 
-    name: Annotated[str, Field(description="The parameter's name, without the dollar sign.")]
-    type: Annotated[
-        Literal["text", "integer", "double", "boolean", "timestamp", "date"],
-        Field(description="The type of its values. Defaults to that of `default`."),
-    ]
-    default: Annotated[Given, Field(description="The value to use if none is given.")] = None
+    name: str
+    """The parameter's name, without the dollar sign."""
+    type: Literal["text", "integer", "double", "boolean", "timestamp", "date"]
+    """The type of its values. Defaults to that of `default`."""
+    default: Given = None
+    """The value to use if none is given."""
     description: Description = ""
 
     @model_validator(mode="before")
@@ -66,19 +66,20 @@ class QueryParameter(Checked):
 class QueryChart(Checked):
     """How to chart a query's result. Columns that are left out are chosen from the result."""
 
-    kind: Annotated[ChartKind, Field(description="The type of chart.")] = ""
-    x: Annotated[
-        str, Field(description="The column on the x axis. If it is set, `color` has no default.")
-    ] = ""
-    y: Annotated[str, Field(description="The column on the y axis, or several as `a,b`.")] = ""
-    color: Annotated[str, Field(description="The column whose values name the series.")] = ""
-    panels: Annotated[
-        str, Field(description="The column whose values each get a chart.", exclude_if=not_)
-    ] = ""
+    kind: ChartKind = ""
+    """The type of chart."""
+    x: str = ""
+    """The column on the x axis. If it is set, `color` has no default."""
+    y: str = ""
+    """The column on the y axis, or several as `a,b`."""
+    color: str = ""
+    """The column whose values name the series."""
+    panels: Annotated[str, Field(exclude_if=not_)] = ""
+    """The column whose values each get a chart."""
     aggregate: Annotated[
-        Literal["", "count", "total", "mean", "median", "p95", "min", "max"],
-        Field(description="How to combine a series' rows with the same x.", exclude_if=not_),
+        Literal["", "count", "total", "mean", "median", "p95", "min", "max"], Field(exclude_if=not_)
     ] = ""
+    """How to combine a series' rows with the same x."""
 
     @model_validator(mode="before")
     @classmethod
@@ -95,12 +96,11 @@ def is_level_6_chart(chart: Mapping[str, Any]) -> bool:
 class QueryColumn(Checked):
     """How a report shows one column of a query's result."""
 
-    name: Annotated[str, Field(description="The column's name in the result.")]
+    name: str
+    """The column's name in the result."""
     title: Title = ""
-    unit: Annotated[
-        Literal["", "text", "count", "share", "ms", "number", "money", "time", "summary"],
-        Field(description="How values are formatted. A `summary` goes to the top of the report."),
-    ] = ""
+    unit: Literal["", "text", "count", "share", "ms", "number", "money", "time", "summary"] = ""
+    """How values are formatted. A `summary` goes to the top of the report."""
     note: Annotated[
         Description,
         Field(description="For a headline figure, a remark or the column that holds one."),
@@ -111,20 +111,16 @@ class QueryColumn(Checked):
 class QuerySpec(Spec):
     """A saved SQL query, which can be run, downloaded, scheduled and included in reports."""
 
-    sql: Annotated[
-        str, Field(description="One read-only SQL statement.", max_length=limits.SQL_LENGTH.maximum)
-    ]
+    sql: Annotated[str, Field(max_length=limits.SQL_LENGTH.maximum)]
+    """One read-only SQL statement."""
     title: Title = ""
     description: Description = ""
-    parameters: Annotated[
-        tuple[QueryParameter, ...], Field(description="The types and defaults of its parameters.")
-    ] = ()
-    chart: Annotated[
-        QueryChart | None, Field(description="The chart of its result. It needs a `kind`.")
-    ] = None
-    columns: Annotated[
-        tuple[QueryColumn, ...], Field(description="The titles and units of columns in reports.")
-    ] = ()
+    parameters: tuple[QueryParameter, ...] = ()
+    """The types and defaults of its parameters."""
+    chart: QueryChart | None = None
+    """The chart of its result. It needs a `kind`."""
+    columns: tuple[QueryColumn, ...] = ()
+    """The titles and units of columns in reports."""
 
     @model_validator(mode="before")
     @classmethod

@@ -23,96 +23,37 @@ class RateSpec(Spec):
 
     jobs: JobNames = ()
     tags: JobTags = ()
-    protocols: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=100,
-            description="Apply the prices only to jobs with these protocols, such as container.",
-        ),
-    ] = ()
-    service: Annotated[
-        str,
-        Field(
-            max_length=100,
-            pattern=r"^([a-z]+/[a-z0-9-]+)?$",
-            description=(
-                "The service whose published prices apply, such as aws/lambda; see "
-                "`chronosctl insight cost prices`. Prices set in the other fields override them."
-            ),
-        ),
-    ] = ""
-    cpus: Annotated[
-        float,
-        Field(
-            gt=0,
-            le=1_024,
-            description="The number of CPUs assumed for a run if its job specifies none.",
-        ),
-    ] = 1.0
-    memory: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=1 << 24,
-            description="The memory, in MiB, assumed for a run if its job specifies none.",
-        ),
-    ] = 512
-    egress: Annotated[
-        float,
-        Field(
-            ge=0, le=1e6, description="The data, in MB, that each attempt sends out of the cloud."
-        ),
-    ] = 0.0
-    call: Annotated[Dollars, Field(description="The price per attempt, in dollars.")] = None
-    cpu_hour: Annotated[Dollars, Field(description="The price per CPU-hour, in dollars.")] = None
-    gib_hour: Annotated[
-        Dollars, Field(description="The price per GiB-hour of memory, in dollars.")
-    ] = None
-    gb_out: Annotated[
-        Dollars, Field(description="The price per GB of outbound data, in dollars.")
-    ] = None
-    late_hour: Annotated[
-        Dollars,
-        Field(
-            description=(
-                "The cost, in dollars, of each hour that runs spend waiting to start or to retry."
-            )
-        ),
-    ] = None
-    machine_hour: Annotated[
-        Dollars,
-        Field(
-            description=(
-                "The hourly price, in dollars, of a machine that is paid for even when idle."
-            )
-        ),
-    ] = None
-    machines: Annotated[
-        int,
-        Field(ge=1, le=100_000, description="The number of machines paid for at machine_hour."),
-    ] = 1
-    at_once: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=10_000,
-            description="The number of concurrent runs that fully occupy one machine.",
-        ),
-    ] = 1
-    discount: Annotated[
-        float,
-        Field(
-            ge=DISCOUNT_MIN,
-            le=100,
-            description=(
-                "The discount on the service's prices, in percent. A negative value is a surcharge."
-            ),
-        ),
-    ] = 0.0
-    since: Annotated[
-        str,
-        Field(description="The first day (UTC) on which the prices apply, such as 2027-01-31."),
-    ] = ""
+    protocols: Annotated[tuple[str, ...], Field(max_length=100)] = ()
+    """Apply the prices only to jobs with these protocols, such as container."""
+    service: Annotated[str, Field(max_length=100, pattern=r"^([a-z]+/[a-z0-9-]+)?$")] = ""
+    """The service whose published prices apply, such as aws/lambda; see `chronosctl insight cost
+    prices`. Prices set in the other fields override them."""
+    cpus: Annotated[float, Field(gt=0, le=1_024)] = 1.0
+    """The number of CPUs assumed for a run if its job specifies none."""
+    memory: Annotated[int, Field(ge=1, le=1 << 24)] = 512
+    """The memory, in MiB, assumed for a run if its job specifies none."""
+    egress: Annotated[float, Field(ge=0, le=1e6)] = 0.0
+    """The data, in MB, that each attempt sends out of the cloud."""
+    call: Dollars = None
+    """The price per attempt, in dollars."""
+    cpu_hour: Dollars = None
+    """The price per CPU-hour, in dollars."""
+    gib_hour: Dollars = None
+    """The price per GiB-hour of memory, in dollars."""
+    gb_out: Dollars = None
+    """The price per GB of outbound data, in dollars."""
+    late_hour: Dollars = None
+    """The cost, in dollars, of each hour that runs spend waiting to start or to retry."""
+    machine_hour: Dollars = None
+    """The hourly price, in dollars, of a machine that is paid for even when idle."""
+    machines: Annotated[int, Field(ge=1, le=100_000)] = 1
+    """The number of machines paid for at machine_hour."""
+    at_once: Annotated[int, Field(ge=1, le=10_000)] = 1
+    """The number of concurrent runs that fully occupy one machine."""
+    discount: Annotated[float, Field(ge=DISCOUNT_MIN, le=100)] = 0.0
+    """The discount on the service's prices, in percent. A negative value is a surcharge."""
+    since: str = ""
+    """The first day (UTC) on which the prices apply, such as 2027-01-31."""
     description: Description = ""
 
     @field_validator("since")

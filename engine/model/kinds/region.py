@@ -19,51 +19,21 @@ Longitude = Annotated[float, Field(ge=-180, le=180)]
 class RegionSpec(Spec):
     """A cluster that shares jobs with others. A region without a connection is this cluster."""
 
-    connection: Annotated[
-        ConnectionName,
-        Field(
-            description=(
-                "The connection to the region. It lists the node addresses, separated by "
-                "commas, and has one of that region's API keys as its password. If empty, "
-                "the region is this cluster."
-            ),
-        ),
-    ] = ""
-    country: Annotated[
-        str,
-        AfterValidator(lambda text: country_code(text) if text else ""),
-        Field(
-            description=(
-                "This cluster's ISO 3166 country code, such as DE. Other regions report "
-                "their own country, coordinates, capacity and priority."
-            ),
-        ),
-    ] = ""
-    latitude: Annotated[
-        Latitude | None, Field(description="The region's latitude in degrees, such as 50.1.")
-    ] = None
-    longitude: Annotated[
-        Longitude | None, Field(description="The region's longitude in degrees, such as 8.7.")
-    ] = None
-    capacity: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=1_000_000,
-            description=(
-                "The region's capacity relative to other regions. With 0 it only votes, so "
-                "that two other regions can determine which of them is cut off."
-            ),
-        ),
-    ] = 100
-    priority: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=1_000,
-            description="The region's rank for priority routing. Jobs prefer the lowest value.",
-        ),
-    ] = 0
+    connection: ConnectionName = ""
+    """The connection to the region. It lists the node addresses, separated by commas, and has one
+    of that region's API keys as its password. If empty, the region is this cluster."""
+    country: Annotated[str, AfterValidator(lambda text: country_code(text) if text else "")] = ""
+    """This cluster's ISO 3166 country code, such as DE. Other regions report their own country,
+    coordinates, capacity and priority."""
+    latitude: Latitude | None = None
+    """The region's latitude in degrees, such as 50.1."""
+    longitude: Longitude | None = None
+    """The region's longitude in degrees, such as 8.7."""
+    capacity: Annotated[int, Field(ge=0, le=1_000_000)] = 100
+    """The region's capacity relative to other regions. With 0 it only votes, so that two other
+    regions can determine which of them is cut off."""
+    priority: Annotated[int, Field(ge=0, le=1_000)] = 0
+    """The region's rank for priority routing. Jobs prefer the lowest value."""
     description: Description = ""
 
     @model_validator(mode="after")

@@ -20,51 +20,26 @@ class ReportPart(Checked):
     Consecutive queries with the same title and without a size share a section.
     """
 
-    query: Annotated[
-        str,
-        Field(
-            pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$",
-            description="A saved query in the report's namespace, or a built-in one. "
-            "Empty for a view.",
-        ),
-    ]
-    view: Annotated[
-        RunView | None, Field(description="A chart from the Explore page, instead of a query.")
-    ] = None
-    parameters: Annotated[
-        dict[str, Given], Field(description="Values for the query's parameters.")
-    ] = Field({})
-    show: Annotated[
-        Literal["all", "table", "chart", "figures"],
-        Field(description="The display. `figures` turns the first row into headline figures."),
-    ] = "all"
+    query: Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$")]
+    """A saved query in the report's namespace, or a built-in one. Empty for a view."""
+    view: RunView | None = None
+    """A chart from the Explore page, instead of a query."""
+    parameters: dict[str, Given] = Field({})
+    """Values for the query's parameters."""
+    show: Literal["all", "table", "chart", "figures"] = "all"
+    """The display. `figures` turns the first row into headline figures."""
     title: Title = ""
     text: Annotated[Description, Field(description="A paragraph below the title.")] = ""
-    table: Annotated[
-        str,
-        Field(
-            pattern=r"^[A-Za-z0-9._-]{0,128}$",
-            description="The table's name in exports. Defaults to the query's name.",
-        ),
-    ] = ""
-    limit: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=limits.SQL_ROWS.maximum,
-            description="The number of rows shown. Workbooks, CSV and Parquet have all.",
-        ),
-    ] = 1_000
-    leading: Annotated[
-        bool,
-        Field(description="Whether readers see it before the others. JSON keeps the listed order."),
-    ] = False
-    width: Annotated[
-        int | None, Field(ge=4, le=12, description="The tile's width, in a grid of 12 columns.")
-    ] = None
-    height: Annotated[
-        int | None, Field(ge=160, le=800, description="The height of its chart, in pixels.")
-    ] = None
+    table: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{0,128}$")] = ""
+    """The table's name in exports. Defaults to the query's name."""
+    limit: Annotated[int, Field(ge=1, le=limits.SQL_ROWS.maximum)] = 1_000
+    """The number of rows shown. Workbooks, CSV and Parquet have all."""
+    leading: bool = False
+    """Whether readers see it before the others. JSON keeps the listed order."""
+    width: Annotated[int | None, Field(ge=4, le=12)] = None
+    """The tile's width, in a grid of 12 columns."""
+    height: Annotated[int | None, Field(ge=160, le=800)] = None
+    """The height of its chart, in pixels."""
 
     @property
     def is_tile(self) -> bool:
@@ -93,13 +68,9 @@ class ReportPart(Checked):
 class ReportSpec(Spec):
     """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
 
-    queries: Annotated[
-        tuple[ReportPart, ...],
-        Field(min_length=1, max_length=30, description="The report's parts, in order."),
-    ]
+    queries: Annotated[tuple[ReportPart, ...], Field(min_length=1, max_length=30)]
+    """The report's parts, in order."""
     title: Title = ""
     description: Description = ""
-    whole_days: Annotated[
-        bool,
-        Field(description="Whether the default period, and scheduled weeks, end at midnight."),
-    ] = False
+    whole_days: bool = False
+    """Whether the default period, and scheduled weeks, end at midnight."""

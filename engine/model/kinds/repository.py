@@ -23,123 +23,47 @@ _URL: Final = re.compile(r"(https?|ssh)://[^\s-][^\s]*|[\w.-]+@[\w.-]+:[^\s-][^\
 class RepositorySpec(Spec):
     """A Git repository whose documents the cluster applies and keeps in sync (GitOps)."""
 
-    url: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=2_000,
-            description=(
-                "The repository's URL, such as https://git.example.com/ops/jobs.git or "
-                "git@host:ops/jobs.git. With a connection, the path on that server."
-            ),
-        ),
-    ]
-    connection: Annotated[
-        ConnectionName,
-        Field(
-            description=(
-                "The connection with a private repository's server and credentials: a token "
-                "as the password for HTTPS, or a key for SSH."
-            )
-        ),
-    ] = ""
+    url: Annotated[str, Field(min_length=1, max_length=2_000)]
+    """The repository's URL, such as https://git.example.com/ops/jobs.git or git@host:ops/jobs.git.
+    With a connection, the path on that server."""
+    connection: ConnectionName = ""
+    """The connection with a private repository's server and credentials: a token as the password
+    for HTTPS, or a key for SSH."""
     branch: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=200,
-            pattern=r"^[A-Za-z0-9_][A-Za-z0-9._/-]*$",
-            description="The Git branch to follow.",
-        ),
+        str, Field(min_length=1, max_length=200, pattern=r"^[A-Za-z0-9_][A-Za-z0-9._/-]*$")
     ] = "main"
-    path: Annotated[
-        str,
-        Field(
-            max_length=1_000,
-            pattern=r"^[^\x00-\x1f\x7f]*$",
-            description=(
-                "The directory that contains the documents. If empty, the whole repository is read."
-            ),
-        ),
-    ] = ""
+    """The Git branch to follow."""
+    path: Annotated[str, Field(max_length=1_000, pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
+    """The directory that contains the documents. If empty, the whole repository is read."""
     namespaces: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=128)], ...],
-        Field(
-            min_length=1,
-            max_length=1_000,
-            description=(
-                "The namespaces that the repository's documents may use. * allows all "
-                "namespaces and cluster-wide resources."
-            ),
-        ),
+        Field(min_length=1, max_length=1_000),
     ] = ("default",)
-    interval: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How often to poll the repository for commits. A webhook triggers a sync sooner."
-            )
-        ),
-    ] = "1m"
-    webhook: Annotated[
-        Literal[""] | SenderName,
-        Field(
-            description="The service that sends push notifications to /hooks/-/repositories/NAME."
-        ),
-    ] = ""
-    secret: Annotated[
-        SecretStr, Field(description="The secret with which the push webhook is signed.")
-    ] = SecretStr("")
-    signers: Annotated[
-        str,
-        Field(
-            max_length=100_000,
-            description=(
-                "Accept only commits signed with one of these SSH keys, in allowed_signers "
-                "format: ann@example.com ssh-ed25519 AAAA..."
-            ),
-        ),
-    ] = ""
-    forge: Annotated[
-        Literal["", "github", "gitlab", "gitea"],
-        Field(
-            description=(
-                "The Git hosting service on whose pull requests Chronos previews the "
-                "changes, as a status and a comment. It uses the connection's token."
-            )
-        ),
-    ] = ""
-    forge_connection: Annotated[
-        ConnectionName,
-        Field(
-            description=(
-                "The connection with the hosting service's address and token, if "
-                "`connection` does not provide them because it uses SSH or the service is "
-                "under a path."
-            ),
-        ),
-    ] = ""
-    drift: Annotated[
-        Literal["heal", "report", "offer"],
-        Field(
-            description=(
-                "What to do about changes made outside Git. heal: revert them. report: only "
-                "show them. offer: open a pull request with them."
-            )
-        ),
-    ] = "heal"
-    removals: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=10_000,
-            description=(
-                "The most resources that a commit may remove without a user's confirmation. "
-                "Removing more than 5 % also needs confirmation."
-            ),
-        ),
-    ] = 10
-    enabled: Annotated[bool, Field(description="Whether the repository is synced.")] = True
+    """The namespaces that the repository's documents may use. * allows all namespaces and
+    cluster-wide resources."""
+    interval: Duration = "1m"
+    """How often to poll the repository for commits. A webhook triggers a sync sooner."""
+    webhook: Literal[""] | SenderName = ""
+    """The service that sends push notifications to /hooks/-/repositories/NAME."""
+    secret: SecretStr = SecretStr("")
+    """The secret with which the push webhook is signed."""
+    signers: Annotated[str, Field(max_length=100_000)] = ""
+    """Accept only commits signed with one of these SSH keys, in allowed_signers format:
+    ann@example.com ssh-ed25519 AAAA..."""
+    forge: Literal["", "github", "gitlab", "gitea"] = ""
+    """The Git hosting service on whose pull requests Chronos previews the changes, as a status and
+    a comment. It uses the connection's token."""
+    forge_connection: ConnectionName = ""
+    """The connection with the hosting service's address and token, if `connection` does not provide
+    them because it uses SSH or the service is under a path."""
+    drift: Literal["heal", "report", "offer"] = "heal"
+    """What to do about changes made outside Git. heal: revert them. report: only show them. offer:
+    open a pull request with them."""
+    removals: Annotated[int, Field(ge=0, le=10_000)] = 10
+    """The most resources that a commit may remove without a user's confirmation. Removing more than
+    5 % also needs confirmation."""
+    enabled: bool = True
+    """Whether the repository is synced."""
     description: Description = ""
 
     @field_validator("url")

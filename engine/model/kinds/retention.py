@@ -53,8 +53,10 @@ class RetentionRule(Checked):
     """The retention period for the runs of one namespace or one job."""
 
     keep: Annotated[Days, Field(description="How long its runs are kept: 7d, or forever.")]
-    namespace: Annotated[str, Field(max_length=128, description="The namespace.")] = ""
-    job: Annotated[str, Field(max_length=300, description="The job, as namespace/name.")] = ""
+    namespace: Annotated[str, Field(max_length=128)] = ""
+    """The namespace."""
+    job: Annotated[str, Field(max_length=300)] = ""
+    """The job, as namespace/name."""
 
     @model_validator(mode="after")
     def _check_scope(self) -> RetentionRule:
@@ -71,12 +73,8 @@ class RetentionSpec(Spec):
     keep: Annotated[
         Days, Field(description="How long runs are kept if no rule matches: 90d, or forever.")
     ] = FOREVER
-    rules: Annotated[
-        tuple[RetentionRule, ...],
-        Field(
-            max_length=1_000, description="Other periods for some runs. The first match applies."
-        ),
-    ] = ()
+    rules: Annotated[tuple[RetentionRule, ...], Field(max_length=1_000)] = ()
+    """Other periods for some runs. The first match applies."""
     incidents: Annotated[
         Days, Field(description="How long resolved incidents and anomalies are kept.")
     ] = FOREVER

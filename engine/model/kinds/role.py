@@ -38,29 +38,15 @@ class RoleSpec(Spec):
     """A named set of permissions that can be given to users and API keys."""
 
     description: Description = ""
-    permissions: Annotated[
-        Patterns,
-        Field(description="The permissions that the role grants, such as job:read, job:* or *."),
-    ] = ()
-    denied: Annotated[
-        Patterns,
-        Field(
-            description="The permissions that the role denies, even if another role grants them."
-        ),
-    ] = ()
-    tags: Annotated[
-        tuple[str, ...],
-        Field(description="Apply the role only to jobs with one of these tags, such as team:data."),
-    ] = ()
-    not_own: Annotated[
-        Patterns,
-        Field(
-            description=(
-                "Permissions, such as job:enable, that users may not use on anything that they "
-                "last edited themselves."
-            )
-        ),
-    ] = ()
+    permissions: Patterns = ()
+    """The permissions that the role grants, such as job:read, job:* or *."""
+    denied: Patterns = ()
+    """The permissions that the role denies, even if another role grants them."""
+    tags: tuple[str, ...] = ()
+    """Apply the role only to jobs with one of these tags, such as team:data."""
+    not_own: Patterns = ()
+    """Permissions, such as job:enable, that users may not use on anything that they last edited
+    themselves."""
 
     @model_validator(mode="after")
     def _check_tag_scope(self) -> RoleSpec:

@@ -22,35 +22,16 @@ TURN_US_MIN: Final = 3_600_000_000
 class RotaSpec(Spec):
     """An on-call schedule of channels. Alert rules use it as `@NAME` instead of a channel."""
 
-    channels: Annotated[
-        Names,
-        Field(
-            min_length=1,
-            description="The notification channels, in the order in which they go on call.",
-            json_schema_extra=reference_schema("channel"),
-        ),
-    ]
-    turn: Annotated[Duration, Field(description="How long each channel stays on call.")] = "7d"
-    since: Annotated[
-        str,
-        Field(
-            description=(
-                "When the first shift began, as local time in the schedule's time zone: "
-                "2026-12-21 09:00."
-            )
-        ),
-    ]
-    timezone: Annotated[
-        TimeZone, Field(description="The IANA time zone of `since` and `instead`.")
-    ] = "UTC"
-    instead: Annotated[
-        dict[str, str],
-        Field(
-            description=(
-                "Overrides that put another channel on call for a day, such as 2026-12-24: ann."
-            )
-        ),
-    ] = Field(default_factory=dict)
+    channels: Annotated[Names, Field(min_length=1, json_schema_extra=reference_schema("channel"))]
+    """The notification channels, in the order in which they go on call."""
+    turn: Duration = "7d"
+    """How long each channel stays on call."""
+    since: str
+    """When the first shift began, as local time in the schedule's time zone: 2026-12-21 09:00."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone of `since` and `instead`."""
+    instead: dict[str, str] = Field(default_factory=dict)
+    """Overrides that put another channel on call for a day, such as 2026-12-24: ann."""
 
     @field_validator("turn")
     @classmethod

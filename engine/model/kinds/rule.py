@@ -49,118 +49,49 @@ _DEFAULT_ALERTS: Final = tuple(
 class RuleSpec(Spec):
     """An alert rule that routes problems to channels; by default for all jobs and the cluster."""
 
-    on: Annotated[
-        tuple[AlertKind, ...],
-        Field(
-            description=(
-                "The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` "
-                "(successful runs, with their output), `warning` (successful runs with warnings) "
-                "and `approval` (waiting approvals) are reported only if listed. "
-                "`not_done` uses done_by, `long` uses longer_than, "
-                "and `budget` uses objective. `experiment` is for failures that a chaos "
-                "experiment injected."
-            )
-        ),
-    ] = _DEFAULT_ALERTS
+    on: tuple[AlertKind, ...] = _DEFAULT_ALERTS
+    """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
+    runs, with their output), `warning` (successful runs with warnings) and `approval` (waiting
+    approvals) are reported only if listed. `not_done` uses done_by, `long` uses longer_than, and
+    `budget` uses objective. `experiment` is for failures that a chaos experiment injected."""
     jobs: JobNames = ()
     tags: JobTags = ()
-    namespaces: Annotated[
-        Names,
-        Field(
-            description=(
-                "Limits the rule to these namespaces, or * for any. If you may not read the runs "
-                "of all namespaces, the default is the rule's own namespace."
-            ),
-            json_schema_extra=reference_schema("namespace"),
-        ),
-    ] = ()
-    after: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=1_000,
-            description="The number of consecutive failed or missed runs that raises an alert.",
-        ),
-    ] = 1
-    done_by: Annotated[
-        str, Field(description="The time of day by which the jobs must have succeeded each day.")
-    ] = ""
-    probability: Annotated[
-        float,
-        Field(
-            ge=1,
-            le=100,
-            description=(
-                "The probability of missing done_by, in percent, at which a `forecast` alert is "
-                "raised."
-            ),
-        ),
-    ] = 50.0
-    longer_than: Annotated[
-        Duration,
-        Field(description="How long a run may take before a `long` alert is raised, such as 30m."),
-    ] = ""
-    objective: Annotated[
-        float,
-        Field(
-            ge=0,
-            lt=100,
-            description=(
-                "The percentage of runs that must succeed over 30 days, such as 99.5. With 0, "
-                "there is no objective."
-            ),
-        ),
-    ] = 0.0
-    quiet: Annotated[
-        str,
-        Field(
-            description=(
-                "Quiet hours without notifications, such as 22:00-07:00. Problems that "
-                "persist are reported afterwards."
-            )
-        ),
-    ] = ""
-    timezone: Annotated[
-        TimeZone, Field(description="The IANA time zone of `done_by` and `quiet`.")
-    ] = "UTC"
-    channels: Annotated[
-        Names,
-        Field(
-            description=(
-                "The channels to notify, or on-call schedules as @NAME. If empty, the "
-                "channels in `default` and in the jobs' namespaces."
-            ),
-            json_schema_extra=reference_schema("channel", "@rota"),
-        ),
-    ] = ()
-    escalate_after: Annotated[
-        Duration,
-        Field(description="Escalate an incident if it is not acknowledged within this time."),
-    ] = ""
+    namespaces: Annotated[Names, Field(json_schema_extra=reference_schema("namespace"))] = ()
+    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
+    namespaces, the default is the rule's own namespace."""
+    after: Annotated[int, Field(ge=1, le=1_000)] = 1
+    """The number of consecutive failed or missed runs that raises an alert."""
+    done_by: str = ""
+    """The time of day by which the jobs must have succeeded each day."""
+    probability: Annotated[float, Field(ge=1, le=100)] = 50.0
+    """The probability of missing done_by, in percent, at which a `forecast` alert is raised."""
+    longer_than: Duration = ""
+    """How long a run may take before a `long` alert is raised, such as 30m."""
+    objective: Annotated[float, Field(ge=0, lt=100)] = 0.0
+    """The percentage of runs that must succeed over 30 days, such as 99.5. With 0, there is no
+    objective."""
+    quiet: str = ""
+    """Quiet hours without notifications, such as 22:00-07:00. Problems that persist are reported
+    afterwards."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone of `done_by` and `quiet`."""
+    channels: Annotated[Names, Field(json_schema_extra=reference_schema("channel", "@rota"))] = ()
+    """The channels to notify, or on-call schedules as @NAME. If empty, the channels in `default`
+    and in the jobs' namespaces."""
+    escalate_after: Duration = ""
+    """Escalate an incident if it is not acknowledged within this time."""
     escalate_to: Annotated[
-        Names,
-        Field(
-            description="The channels to notify when an incident is escalated.",
-            json_schema_extra=reference_schema("channel", "@rota"),
-        ),
+        Names, Field(json_schema_extra=reference_schema("channel", "@rota"))
     ] = ()
-    remind_every: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How often to repeat the notification until the incident is acknowledged, such "
-                "as 4h."
-            )
-        ),
-    ] = ""
-    runbook: Annotated[
-        str,
-        Field(max_length=500, description="The URL of instructions, to which the alerts link."),
-    ] = ""
-    incident_per_job: Annotated[
-        bool, Field(description="Give each job its own incident, even if others have its cause.")
-    ] = False
-    enabled: Annotated[bool, Field(description="Whether the alert rule is applied.")] = True
+    """The channels to notify when an incident is escalated."""
+    remind_every: Duration = ""
+    """How often to repeat the notification until the incident is acknowledged, such as 4h."""
+    runbook: Annotated[str, Field(max_length=500)] = ""
+    """The URL of instructions, to which the alerts link."""
+    incident_per_job: bool = False
+    """Give each job its own incident, even if others have its cause."""
+    enabled: bool = True
+    """Whether the alert rule is applied."""
 
     @field_validator("done_by")
     @classmethod

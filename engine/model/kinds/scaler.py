@@ -26,137 +26,48 @@ Text = Annotated[str, Field(min_length=1, max_length=200)]
 class ScalerSpec(ConnectionMixin, Spec):
     """An autoscaler, which computes how many workers jobs need and scales them in time."""
 
-    namespaces: Annotated[
-        tuple[Text, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The namespaces whose jobs the workers serve, or * for all. If empty, the "
-                "autoscaler's own namespace."
-            ),
-        ),
-    ] = ()
-    tags: Annotated[
-        tuple[Text, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="Count only jobs with one of these tags, such as pool:etl.",
-        ),
-    ] = ()
-    target: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description=(
-                "Count only jobs that call this target, as named on the Endpoints page, such "
-                "as etl.example.com:443."
-            ),
-        ),
-    ] = ""
-    strategy: Annotated[
-        Literal["predictive", "reactive", "scheduled", "cost_optimized"],
-        Field(
-            description=(
-                "How the worker count is computed. predictive: from the forecast, with more "
-                "if the load exceeds it. reactive: from running and waiting runs. scheduled: "
-                "from the forecast alone. cost_optimized: from the forecast, as far as "
-                "workers are worth their price."
-            )
-        ),
-    ] = "predictive"
-    runs_per_worker: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=100_000,
-            description="The number of runs that one worker handles concurrently.",
-        ),
-    ] = 1
-    min_workers: Annotated[
-        int,
-        Field(
-            ge=0, le=limits.AUTOSCALED_WORKERS.maximum, description="The minimum number of workers."
-        ),
-    ] = 0
-    max_workers: Annotated[
-        int,
-        Field(
-            ge=1, le=limits.AUTOSCALED_WORKERS.maximum, description="The maximum number of workers."
-        ),
-    ] = 100
-    wait: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long a run may wait for a worker, up to 1h. This lets short runs share a "
-                "worker."
-            )
-        ),
-    ] = "1m"
-    startup: Annotated[
-        Duration, Field(description="How long a worker takes to start, up to 30m.")
-    ] = "1m"
-    cooldown: Annotated[
-        Duration,
-        Field(
-            description=(
-                "Keep an idle worker if it will be needed again within this time, up to 1h."
-            )
-        ),
-    ] = "5m"
-    price: Annotated[
-        float,
-        Field(
-            ge=0,
-            le=1e6,
-            description=(
-                "The price of one worker for an hour, used by the cost_optimized strategy."
-            ),
-        ),
-    ] = 0.0
-    wait_price: Annotated[
-        float,
-        Field(
-            ge=0,
-            le=1e6,
-            description=(
-                "The cost of one run waiting for an hour, used by the cost_optimized strategy."
-            ),
-        ),
-    ] = 1.0
+    namespaces: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The namespaces whose jobs the workers serve, or * for all. If empty, the autoscaler's own
+    namespace."""
+    tags: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """Count only jobs with one of these tags, such as pool:etl."""
+    target: Annotated[str, Field(max_length=500)] = ""
+    """Count only jobs that call this target, as named on the Endpoints page, such as
+    etl.example.com:443."""
+    strategy: Literal["predictive", "reactive", "scheduled", "cost_optimized"] = "predictive"
+    """How the worker count is computed. predictive: from the forecast, with more if the load
+    exceeds it. reactive: from running and waiting runs. scheduled: from the forecast alone.
+    cost_optimized: from the forecast, as far as workers are worth their price."""
+    runs_per_worker: Annotated[int, Field(ge=1, le=100_000)] = 1
+    """The number of runs that one worker handles concurrently."""
+    min_workers: Annotated[int, Field(ge=0, le=limits.AUTOSCALED_WORKERS.maximum)] = 0
+    """The minimum number of workers."""
+    max_workers: Annotated[int, Field(ge=1, le=limits.AUTOSCALED_WORKERS.maximum)] = 100
+    """The maximum number of workers."""
+    wait: Duration = "1m"
+    """How long a run may wait for a worker, up to 1h. This lets short runs share a worker."""
+    startup: Duration = "1m"
+    """How long a worker takes to start, up to 30m."""
+    cooldown: Duration = "5m"
+    """Keep an idle worker if it will be needed again within this time, up to 1h."""
+    price: Annotated[float, Field(ge=0, le=1e6)] = 0.0
+    """The price of one worker for an hour, used by the cost_optimized strategy."""
+    wait_price: Annotated[float, Field(ge=0, le=1e6)] = 1.0
+    """The cost of one run waiting for an hour, used by the cost_optimized strategy."""
     connection: Annotated[
-        str,
-        Field(
-            max_length=257,
-            description=(
-                "The connection to the Kubernetes API, or to the server that receives the "
-                "worker count. Without a connection or url, the count is only published for "
-                "KEDA and other clients to query."
-            ),
-            json_schema_extra=reference_schema("connection"),
-        ),
+        str, Field(max_length=257, json_schema_extra=reference_schema("connection"))
     ] = ""
+    """The connection to the Kubernetes API, or to the server that receives the worker count.
+    Without a connection or url, the count is only published for KEDA and other clients to query."""
     workload: Annotated[
-        str,
-        Field(
-            pattern=rf"^({_NAME}/(deployments|statefulsets|replicasets)/{_NAME})?$",
-            description="The Kubernetes workload to scale, such as etl/deployments/worker.",
-        ),
+        str, Field(pattern=rf"^({_NAME}/(deployments|statefulsets|replicasets)/{_NAME})?$")
     ] = ""
-    url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            pattern=r"^\S*$",
-            description=(
-                "The URL to which each new worker count is posted. With a connection, a path "
-                "on that server."
-            ),
-        ),
-    ] = ""
-    enabled: Annotated[
-        bool, Field(description="Whether the autoscaler applies its worker count.")
-    ] = True
+    """The Kubernetes workload to scale, such as etl/deployments/worker."""
+    url: Annotated[str, Field(max_length=2_000, pattern=r"^\S*$")] = ""
+    """The URL to which each new worker count is posted. With a connection, a path on that
+    server."""
+    enabled: bool = True
+    """Whether the autoscaler applies its worker count."""
     description: Description = ""
 
     _check_references = field_validator("connection")(check_reference)

@@ -18,28 +18,14 @@ class SchemaSpec(Spec):
 
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
-        Field(
-            min_length=1,
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The event types to which the schema applies, such as com.example.order.*."
-            ),
-        ),
+        Field(min_length=1, max_length=limits.LIST_ITEMS.maximum),
     ]
-    definition: Annotated[
-        dict[str, Any],
-        Field(
-            description=(
-                "The JSON Schema for each event's `data`, such as {type: object, required: "
-                "[total]}."
-            )
-        ),
-    ]
+    """The event types to which the schema applies, such as com.example.order.*."""
+    definition: dict[str, Any]
+    """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: Description = ""
-    namespaces: Annotated[
-        Names,
-        Field(description="Only the triggers of these namespaces reject events. If empty, all do."),
-    ] = ()
+    namespaces: Names = ()
+    """Only the triggers of these namespaces reject events. If empty, all do."""
 
     @field_validator("definition")
     @classmethod

@@ -16,18 +16,12 @@ from engine.model.validation.checked import Description
 class SecretSpec(Spec):
     """A confidential value for a job's target. Jobs refer to it as `${secret:NAME}`."""
 
-    value: Annotated[SecretStr, Field(description="The secret's value. Write-only.")]
+    value: SecretStr
+    """The secret's value. Write-only."""
     description: Description = ""
-    hosts: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The hosts to which the secret may be sent, such as api.example.com, "
-                "*.example.com or 10.0.0.1:8443. If empty, any host."
-            ),
-        ),
-    ] = ()
+    hosts: Annotated[tuple[str, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The hosts to which the secret may be sent, such as api.example.com, *.example.com or
+    10.0.0.1:8443. If empty, any host."""
 
     @field_validator("value")
     @classmethod

@@ -14,15 +14,6 @@ from engine.model.validation.checked import Description
 class SemaphoreSpec(Spec):
     """A limit on concurrent runs, shared by all jobs that list it under `semaphores`."""
 
-    permits: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=100_000,
-            description=(
-                "The number of runs that may hold the semaphore at once. With 1, they run one at "
-                "a time."
-            ),
-        ),
-    ] = 1
+    permits: Annotated[int, Field(ge=1, le=100_000)] = 1
+    """The number of runs that may hold the semaphore at once. With 1, they run one at a time."""
     description: Description = ""

@@ -13,23 +13,11 @@ from engine.model.kinds.connection import ConnectionName
 class Placed(Spec):
     """Base class for resources that store data in a bucket or a shared directory."""
 
-    place: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=1_000,
-            pattern=r"^[^\x00-\x1f\x7f]+$",
-            description=(
-                "The storage location: a bucket and prefix, such as backups/chronos. Without "
-                "a connection, a directory that all nodes share, such as "
-                "/mnt/backups/chronos."
-            ),
-        ),
-    ]
-    connection: Annotated[
-        ConnectionName,
-        Field(description="The connection to S3-compatible storage, with auth: aws."),
-    ] = ""
+    place: Annotated[str, Field(min_length=1, max_length=1_000, pattern=r"^[^\x00-\x1f\x7f]+$")]
+    """The storage location: a bucket and prefix, such as backups/chronos. Without a connection, a
+    directory that all nodes share, such as /mnt/backups/chronos."""
+    connection: ConnectionName = ""
+    """The connection to S3-compatible storage, with auth: aws."""
 
     @field_validator("place")
     @classmethod

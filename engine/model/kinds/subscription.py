@@ -22,104 +22,37 @@ class SubscriptionSpec(ConnectionMixin, Spec):
 
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
-        Field(
-            min_length=1,
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The event types to deliver, such as com.example.order.*. The cluster's own "
-                "types begin with chronos., such as chronos.job.failed."
-            ),
-        ),
+        Field(min_length=1, max_length=limits.LIST_ITEMS.maximum),
     ]
-    filter: Annotated[
-        Expression,
-        Field(
-            max_length=limits.EXPRESSION_LENGTH.maximum,
-            description=(
-                "A CEL expression that selects the events to deliver, such as event.data.total > "
-                "100."
-            ),
-        ),
-    ] = ""
+    """The event types to deliver, such as com.example.order.*. The cluster's own types begin with
+    chronos., such as chronos.job.failed."""
+    filter: Annotated[Expression, Field(max_length=limits.EXPRESSION_LENGTH.maximum)] = ""
+    """A CEL expression that selects the events to deliver, such as event.data.total > 100."""
     namespaces: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=128)], ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The namespaces whose run and anomaly events are delivered, if those types "
-                "are selected. * includes all namespaces and cluster events. If empty, the "
-                "subscription's own namespace."
-            ),
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = ()
-    key: Annotated[
-        Expression,
-        Field(
-            max_length=limits.EXPRESSION_LENGTH.maximum,
-            description=(
-                "An expression, such as event.data.customer, that orders delivery: events "
-                "with the same value are delivered one at a time. Without it, events are "
-                "delivered concurrently."
-            ),
-        ),
-    ] = ""
-    url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            pattern=r"^(https?://[^\s]+)?$",
-            description="The URL to which each event is posted.",
-        ),
-    ] = ""
-    secret: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "The secret that signs each request, in Standard Webhooks format: whsec_ "
-                "followed by a base64 key."
-            )
-        ),
-    ] = SecretStr("")
-    connection: Annotated[
-        str,
-        Field(
-            description=(
-                "The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, "
-                "Redis, MQTT, or authenticated HTTP."
-            ),
-            json_schema_extra=reference_schema("connection"),
-        ),
-    ] = ""
-    topic: Annotated[
-        str,
-        Field(
-            max_length=500,
-            pattern=r"^[^\x00-\x1f\x7f]*$",
-            description=(
-                "The destination on the connection: a topic (Kafka, MQTT), a subject (NATS), "
-                "a queue (RabbitMQ), a stream (Redis) or a path such as /events (HTTP)."
-            ),
-        ),
-    ] = ""
-    retries: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=100,
-            description=(
-                "How many times a rejected event is retried before its delivery is abandoned."
-            ),
-        ),
-    ] = 10
-    enabled: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether events are delivered. While the subscription is disabled, they wait in "
-                "the history."
-            )
-        ),
-    ] = True
+    """The namespaces whose run and anomaly events are delivered, if those types are selected. *
+    includes all namespaces and cluster events. If empty, the subscription's own namespace."""
+    key: Annotated[Expression, Field(max_length=limits.EXPRESSION_LENGTH.maximum)] = ""
+    """An expression, such as event.data.customer, that orders delivery: events with the same value
+    are delivered one at a time. Without it, events are delivered concurrently."""
+    url: Annotated[str, Field(max_length=2_000, pattern=r"^(https?://[^\s]+)?$")] = ""
+    """The URL to which each event is posted."""
+    secret: SecretStr = SecretStr("")
+    """The secret that signs each request, in Standard Webhooks format: whsec_ followed by a base64
+    key."""
+    connection: Annotated[str, Field(json_schema_extra=reference_schema("connection"))] = ""
+    """The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, Redis, MQTT, or
+    authenticated HTTP."""
+    topic: Annotated[str, Field(max_length=500, pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
+    """The destination on the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis) or a path such as /events (HTTP)."""
+    retries: Annotated[int, Field(ge=0, le=100)] = 10
+    """How many times a rejected event is retried before its delivery is abandoned."""
+    enabled: bool = True
+    """Whether events are delivered. While the subscription is disabled, they wait in the
+    history."""
     description: Description = ""
 
     _check_references = field_validator("connection")(check_reference)

@@ -15,81 +15,27 @@ from engine.model.validation.checked import Description, Duration
 class TargetSpec(Spec):
     """Rate, concurrency and circuit breaker limits for a target, replacing the defaults."""
 
-    address: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=500,
-            description=(
-                "The target as named on the Endpoints page, such as api.example.com:443, or a "
-                "connection as namespace/name. Without a port, it matches all ports of the "
-                "host; * matches any text. The longest match applies, to each target "
-                "separately."
-            ),
-        ),
-    ]
-    rate: Annotated[
-        str,
-        Field(description="The maximum rate of attempts to the target, such as 10/s or 600/m."),
-    ] = OFF
-    concurrency: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=100_000,
-            description=(
-                "The maximum number of concurrent attempts to the target. With 0, only the "
-                "node's limit applies."
-            ),
-        ),
-    ] = 0
-    breaker: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether a circuit breaker makes runs wait while the target is not responding."
-            )
-        ),
-    ] = True
-    errors: Annotated[
-        float,
-        Field(
-            ge=1,
-            le=100,
-            description=(
-                "The percentage of the target's jobs that must fail within 60s to open the "
-                "circuit breaker."
-            ),
-        ),
-    ] = 75.0
-    slow_after: Annotated[
-        Duration,
-        Field(
-            description=(
-                "Count a response that takes longer than this as a failure to respond, such as 10s."
-            )
-        ),
-    ] = ""
-    probes: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=1_000,
-            description="The number of runs that probe whether the target has recovered.",
-        ),
-    ] = 3
-    retries: Annotated[
-        float,
-        Field(
-            ge=0,
-            le=100,
-            description="The percentage of attempts to the target that may be retries.",
-        ),
-    ] = 10.0
-    wait: Annotated[
-        Duration,
-        Field(description="The longest that a run waits for the target to accept runs again."),
-    ] = "1h"
+    address: Annotated[str, Field(min_length=1, max_length=500)]
+    """The target as named on the Endpoints page, such as api.example.com:443, or a connection as
+    namespace/name. Without a port, it matches all ports of the host; * matches any text. The
+    longest match applies, to each target separately."""
+    rate: str = OFF
+    """The maximum rate of attempts to the target, such as 10/s or 600/m."""
+    concurrency: Annotated[int, Field(ge=0, le=100_000)] = 0
+    """The maximum number of concurrent attempts to the target. With 0, only the node's limit
+    applies."""
+    breaker: bool = True
+    """Whether a circuit breaker makes runs wait while the target is not responding."""
+    errors: Annotated[float, Field(ge=1, le=100)] = 75.0
+    """The percentage of the target's jobs that must fail within 60s to open the circuit breaker."""
+    slow_after: Duration = ""
+    """Count a response that takes longer than this as a failure to respond, such as 10s."""
+    probes: Annotated[int, Field(ge=1, le=1_000)] = 3
+    """The number of runs that probe whether the target has recovered."""
+    retries: Annotated[float, Field(ge=0, le=100)] = 10.0
+    """The percentage of attempts to the target that may be retries."""
+    wait: Duration = "1h"
+    """The longest that a run waits for the target to accept runs again."""
     description: Description = ""
 
     @field_validator("rate")

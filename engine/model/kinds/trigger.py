@@ -39,173 +39,66 @@ KEY_MAX: Final = 200
 class TriggerSpec(ConnectionMixin, Spec):
     """A trigger that starts a job for each matching event, or for a batch or sequence of events."""
 
-    job: Annotated[
-        str,
-        Field(
-            min_length=1,
-            description=(
-                "The job that the trigger starts. Its request can use event data, such as "
-                "`${{ event.data.id }}`."
-            ),
-            json_schema_extra=reference_schema("job"),
-        ),
-    ]
+    job: Annotated[str, Field(min_length=1, json_schema_extra=reference_schema("job"))]
+    """The job that the trigger starts. Its request can use event data, such as `${{ event.data.id
+    }}`."""
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The event types to accept, such as com.example.order.*. If empty, all types."
-            ),
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = ()
-    filter: Annotated[
-        Expression,
-        Field(
-            max_length=limits.EXPRESSION_LENGTH.maximum,
-            description=(
-                "A CEL expression that selects events, such as event.data.total > 100 && "
-                "event.source == '/shop'."
-            ),
-        ),
-    ] = ""
-    key: Annotated[
-        Expression,
-        Field(
-            max_length=limits.EXPRESSION_LENGTH.maximum,
-            description=(
-                "An expression, such as event.data.customer, that groups events: only those "
-                "with the same value are batched together."
-            ),
-        ),
-    ] = ""
-    debounce: Annotated[
-        Duration,
-        Field(
-            description=(
-                "Wait until no event has arrived for this long, then start one run with all "
-                "events received."
-            )
-        ),
-    ] = ""
-    batch: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=limits.TRIGGER_BATCH.maximum,
-            description="Start a run as soon as this many events have arrived.",
-        ),
-    ] = 0
-    within: Annotated[
-        Duration,
-        Field(
-            description=(
-                "Start a run at most this long after the first event, however many events have "
-                "arrived."
-            )
-        ),
-    ] = ""
-    throttle: Annotated[
-        Duration,
-        Field(
-            description=(
-                "The minimum time between two runs. Events that arrive meanwhile start the next "
-                "run."
-            )
-        ),
-    ] = ""
+    """The event types to accept, such as com.example.order.*. If empty, all types."""
+    filter: Annotated[Expression, Field(max_length=limits.EXPRESSION_LENGTH.maximum)] = ""
+    """A CEL expression that selects events, such as event.data.total > 100 && event.source ==
+    '/shop'."""
+    key: Annotated[Expression, Field(max_length=limits.EXPRESSION_LENGTH.maximum)] = ""
+    """An expression, such as event.data.customer, that groups events: only those with the same
+    value are batched together."""
+    debounce: Duration = ""
+    """Wait until no event has arrived for this long, then start one run with all events
+    received."""
+    batch: Annotated[int, Field(ge=0, le=limits.TRIGGER_BATCH.maximum)] = 0
+    """Start a run as soon as this many events have arrived."""
+    within: Duration = ""
+    """Start a run at most this long after the first event, however many events have arrived."""
+    throttle: Duration = ""
+    """The minimum time between two runs. Events that arrive meanwhile start the next run."""
     sequence: Annotated[
         tuple[
             Annotated[Expression, Field(min_length=1, max_length=limits.EXPRESSION_LENGTH.maximum)],
             ...,
         ],
-        Field(
-            max_length=limits.TRIGGER_STEPS.maximum,
-            description=(
-                "Start a run once events that match these expressions have arrived in order, "
-                "in the time set by `within`. For example: event.type == 'a', event.type == "
-                "'b'."
-            ),
-        ),
+        Field(max_length=limits.TRIGGER_STEPS.maximum),
     ] = ()
-    without: Annotated[
-        Expression,
-        Field(
-            max_length=limits.EXPRESSION_LENGTH.maximum,
-            description=(
-                "An expression for events that cancel the sequence. If set, the run starts "
-                "only when `within` has elapsed."
-            ),
-        ),
-    ] = ""
-    between: Annotated[
-        str,
-        Field(
-            description=(
-                "Start runs only during this time of day, such as 02:00-03:00. Events at other "
-                "times wait."
-            )
-        ),
-    ] = ""
-    timezone: Annotated[TimeZone, Field(description="The IANA time zone of `between`.")] = "UTC"
-    webhook: Annotated[
-        Literal[""] | SenderName,
-        Field(
-            description=(
-                "The webhook sender that calls this trigger's own URL, "
-                "/hooks/NAMESPACE/NAME. With token, any caller that presents the secret as a "
-                "bearer token. The trigger then accepts no other events."
-            )
-        ),
-    ] = ""
-    secret: Annotated[
-        SecretStr,
-        Field(description="The secret that signs the webhook, as configured at the sender."),
-    ] = SecretStr("")
-    files: Annotated[
-        str,
-        Field(
-            max_length=1_000,
-            description=(
-                "Watch for new files, such as /data/in/*.csv, in a directory that the nodes' "
-                "settings allow. The trigger then accepts no other events."
-            ),
-        ),
-    ] = ""
-    settle: Annotated[
-        Duration,
-        Field(
-            description="How long a file must stay unchanged before it counts as complete, such as "
-            "30s. The default is about a second."
-        ),
-    ] = ""
-    connection: Annotated[
-        str,
-        Field(
-            description=(
-                "The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, "
-                "MQTT or S3. The trigger then accepts no other events."
-            ),
-            json_schema_extra=reference_schema("connection"),
-        ),
-    ] = ""
-    topic: Annotated[
-        str,
-        Field(
-            max_length=500,
-            pattern=r"^[^\x00-\x1f\x7f]*$",
-            description=(
-                "What to read from the connection: a topic (Kafka, MQTT), a subject (NATS), "
-                "a queue (RabbitMQ), a stream (Redis), or objects such as bucket/in/*.csv "
-                "(S3)."
-            ),
-        ),
-    ] = ""
-    silence: Annotated[
-        Duration,
-        Field(description="Raise an alarm if the trigger receives no event for this long."),
-    ] = ""
-    enabled: Annotated[bool, Field(description="Whether the trigger accepts events.")] = True
+    """Start a run once events that match these expressions have arrived in order, in the time set
+    by `within`. For example: event.type == 'a', event.type == 'b'."""
+    without: Annotated[Expression, Field(max_length=limits.EXPRESSION_LENGTH.maximum)] = ""
+    """An expression for events that cancel the sequence. If set, the run starts only when `within`
+    has elapsed."""
+    between: str = ""
+    """Start runs only during this time of day, such as 02:00-03:00. Events at other times wait."""
+    timezone: TimeZone = "UTC"
+    """The IANA time zone of `between`."""
+    webhook: Literal[""] | SenderName = ""
+    """The webhook sender that calls this trigger's own URL, /hooks/NAMESPACE/NAME. With token, any
+    caller that presents the secret as a bearer token. The trigger then accepts no other events."""
+    secret: SecretStr = SecretStr("")
+    """The secret that signs the webhook, as configured at the sender."""
+    files: Annotated[str, Field(max_length=1_000)] = ""
+    """Watch for new files, such as /data/in/*.csv, in a directory that the nodes' settings allow.
+    The trigger then accepts no other events."""
+    settle: Duration = ""
+    """How long a file must stay unchanged before it counts as complete, such as 30s. The default is
+    about a second."""
+    connection: Annotated[str, Field(json_schema_extra=reference_schema("connection"))] = ""
+    """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The
+    trigger then accepts no other events."""
+    topic: Annotated[str, Field(max_length=500, pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
+    """What to read from the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis), or objects such as bucket/in/*.csv (S3)."""
+    silence: Duration = ""
+    """Raise an alarm if the trigger receives no event for this long."""
+    enabled: bool = True
+    """Whether the trigger accepts events."""
     description: Description = ""
 
     _check_references = field_validator("job", "connection")(check_reference)

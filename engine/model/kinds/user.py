@@ -58,44 +58,24 @@ class UserSpec(Spec):
 
     also_in_names: ClassVar[str] = "@+"  # many identity providers use email addresses as user names
 
-    title: Annotated[str, Field(max_length=200, description="The user's full name.")] = ""
-    email: Annotated[str, Field(max_length=320, description="The user's email address.")] = ""
+    title: Annotated[str, Field(max_length=200)] = ""
+    """The user's full name."""
+    email: Annotated[str, Field(max_length=320)] = ""
+    """The user's email address."""
     roles: Roles = ()
     namespaces: Namespaces = ()
     certificate: Certificate = ""
-    chat: Annotated[
-        tuple[Account, ...],
-        Field(
-            max_length=100,
-            description=(
-                "The chat accounts from which the user runs Chronos commands, such as "
-                "slack:T0123/U0456. Chronos replies to unknown chat users with the value to "
-                "enter here."
-            ),
-        ),
-    ] = ()
-    sso_subject: Annotated[
-        str,
-        Field(
-            max_length=255,
-            description="The user's ID at the identity provider. If it is empty, the user is bound "
-            "to the ID that first logs in with this name.",
-        ),
-    ] = ""
-    sso_binding_version: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=1_000_000_000,
-            description=(
-                "Increase this number to reset the single sign-on binding, so that the next "
-                "login with this name is bound."
-            ),
-        ),
-    ] = 0
-    enabled: Annotated[
-        bool, Field(description="Whether the user can log in and use their roles.")
-    ] = True
+    chat: Annotated[tuple[Account, ...], Field(max_length=100)] = ()
+    """The chat accounts from which the user runs Chronos commands, such as slack:T0123/U0456.
+    Chronos replies to unknown chat users with the value to enter here."""
+    sso_subject: Annotated[str, Field(max_length=255)] = ""
+    """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
+    first logs in with this name."""
+    sso_binding_version: Annotated[int, Field(ge=0, le=1_000_000_000)] = 0
+    """Increase this number to reset the single sign-on binding, so that the next login with this
+    name is bound."""
+    enabled: bool = True
+    """Whether the user can log in and use their roles."""
 
 
 class Identity(Record, frozen=True, kw_only=True):

@@ -47,134 +47,51 @@ _URLS: Final = {
 class VaultSpec(Spec):
     """An external secret store. Jobs refer to its secrets as `${secret:VAULT/PATH#FIELD}`."""
 
-    provider: Annotated[
-        Provider,
-        Field(
-            description=(
-                "The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets "
-                "Manager. google: Secret Manager. azure: Key Vault. kubernetes: Kubernetes "
-                "Secrets."
-            )
-        ),
-    ]
-    url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            description=(
-                "The vault's URL, such as https://vault.example.com:8200 or "
-                "https://NAME.vault.azure.net. The other providers have a default."
-            ),
-        ),
-    ] = ""
-    auth: Annotated[
-        Auth,
-        Field(
-            description=(
-                "The authentication method. approle (vault): username is the role ID and "
-                "password the secret ID. kubernetes (vault, aws): username is the role, or "
-                "its ARN for aws, and password is a service account token. node (aws, google, "
-                "azure): the node's own cloud identity; username may be the ARN of a role to "
-                "assume (aws) or a client ID (azure)."
-            )
-        ),
-    ] = "token"
-    username: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description=(
-                "The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."
-            ),
-        ),
-    ] = ""
-    password: Annotated[
-        SecretStr,
-        Field(
-            description=(
-                "The login credential: a token (vault, kubernetes), a secret access key "
-                "(aws), a client secret (azure) or a service account JSON key (google). "
-                "${file:/path} or ${env:NAME} reads it on the sending node. Write-only."
-            )
-        ),
-    ] = SecretStr("")
-    session_token: Annotated[
-        SecretStr,
-        Field(description="The session token of a temporary access key (aws). Write-only."),
-    ] = SecretStr("")
-    mount: Annotated[
-        str,
-        Field(
-            max_length=500,
-            pattern=r"^[\w./-]*$",
-            description=(
-                "The mount path of the authentication method (vault), if it differs from the "
-                "method's name."
-            ),
-        ),
-    ] = ""
-    vault_namespace: Annotated[
-        str,
-        Field(
-            max_length=500,
-            pattern=r"^[\w./-]*$",
-            description="The namespace within HashiCorp Vault or OpenBao, such as admin.",
-        ),
-    ] = ""
-    region: Annotated[
-        str,
-        Field(
-            max_length=60,
-            pattern=r"^[a-z0-9-]*$",
-            description="The AWS region of the secret store, such as eu-west-1.",
-        ),
-    ] = ""
-    project: Annotated[
-        str,
-        Field(
-            max_length=100,
-            pattern=r"^[\w.:-]*$",
-            description="The Google Cloud project that contains the secrets.",
-        ),
-    ] = ""
-    ca: Annotated[Pem, Field(description="Additional trusted certificate authorities, as PEM.")] = (
-        ""
-    )
+    provider: Provider
+    """The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google:
+    Secret Manager. azure: Key Vault. kubernetes: Kubernetes Secrets."""
+    url: Annotated[str, Field(max_length=2_000)] = ""
+    """The vault's URL, such as https://vault.example.com:8200 or https://NAME.vault.azure.net. The
+    other providers have a default."""
+    auth: Auth = "token"
+    """The authentication method. approle (vault): username is the role ID and password the secret
+    ID. kubernetes (vault, aws): username is the role, or its ARN for aws, and password is a service
+    account token. node (aws, google, azure): the node's own cloud identity; username may be the ARN
+    of a role to assume (aws) or a client ID (azure)."""
+    username: Annotated[str, Field(max_length=500)] = ""
+    """The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."""
+    password: SecretStr = SecretStr("")
+    """The login credential: a token (vault, kubernetes), a secret access key (aws), a client secret
+    (azure) or a service account JSON key (google). ${file:/path} or ${env:NAME} reads it on the
+    sending node. Write-only."""
+    session_token: SecretStr = SecretStr("")
+    """The session token of a temporary access key (aws). Write-only."""
+    mount: Annotated[str, Field(max_length=500, pattern=r"^[\w./-]*$")] = ""
+    """The mount path of the authentication method (vault), if it differs from the method's name."""
+    vault_namespace: Annotated[str, Field(max_length=500, pattern=r"^[\w./-]*$")] = ""
+    """The namespace within HashiCorp Vault or OpenBao, such as admin."""
+    region: Annotated[str, Field(max_length=60, pattern=r"^[a-z0-9-]*$")] = ""
+    """The AWS region of the secret store, such as eu-west-1."""
+    project: Annotated[str, Field(max_length=100, pattern=r"^[\w.:-]*$")] = ""
+    """The Google Cloud project that contains the secrets."""
+    ca: Pem = ""
+    """Additional trusted certificate authorities, as PEM."""
     namespaces: Annotated[
         tuple[str, ...],
         Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."
-            ),
-            json_schema_extra=reference_schema("namespace"),
+            max_length=limits.LIST_ITEMS.maximum, json_schema_extra=reference_schema("namespace")
         ),
     ] = ()
-    hosts: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The hosts to which the vault's secrets may be sent, in the same format as "
-                "for a secret. If empty, any host."
-            ),
-        ),
-    ] = ()
-    refresh: Annotated[
-        Duration,
-        Field(description="How long a value is cached before it is fetched from the vault again."),
-    ] = "5m"
-    keep: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How much longer a cached value is used while the vault is not responding."
-            )
-        ),
-    ] = "1h"
-    description: Annotated[
-        str, Field(max_length=2_000, description="A description of the vault.")
-    ] = ""
+    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
+    hosts: Annotated[tuple[str, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The hosts to which the vault's secrets may be sent, in the same format as for a secret. If
+    empty, any host."""
+    refresh: Duration = "5m"
+    """How long a value is cached before it is fetched from the vault again."""
+    keep: Duration = "1h"
+    """How much longer a cached value is used while the vault is not responding."""
+    description: Annotated[str, Field(max_length=2_000)] = ""
+    """A description of the vault."""
 
     @field_validator("url")
     @classmethod

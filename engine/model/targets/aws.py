@@ -122,50 +122,21 @@ class Aws(Message):
     METHOD: ClassVar[str] = "SEND"
     PORTS: ClassVar[Mapping[str, int]] = WEB
 
-    arn: Annotated[
-        str,
-        AfterValidator(_is_arn),
-        Field(
-            max_length=1_600,
-            description=(
-                "The ARN of a queue (SQS), topic (SNS), event bus, stream (Kinesis, "
-                "Firehose), function (Lambda) or state machine (Step Functions)."
-            ),
-        ),
-    ]
-    body: Annotated[
-        str,
-        Field(
-            max_length=limits.PAYLOAD.maximum,
-            description=(
-                "The message body. The placeholders <aws.scheduler.scheduled-time>, "
-                ".execution-id, .attempt-number and .schedule-arn are replaced with the "
-                "run's values. If empty, an event that names the job is sent."
-            ),
-        ),
-    ] = ""
-    parameters: Annotated[
-        dict[str, str],
-        Field(
-            description=(
-                "Service parameters: MessageGroupId for a queue or topic, Source and "
-                "DetailType for an event bus, PartitionKey for a stream."
-            )
-        ),
-    ] = Field(default_factory=dict)
-    max_age: Annotated[
-        Duration, Field(description="Stop retrying a run this long after its first attempt.")
-    ] = ""
-    role: Annotated[
-        str,
-        Field(
-            max_length=1_600,
-            description=(
-                "The IAM role that EventBridge Scheduler clients specify. It is only stored "
-                "for them; the connection provides the credentials."
-            ),
-        ),
-    ] = ""
+    arn: Annotated[str, AfterValidator(_is_arn), Field(max_length=1_600)]
+    """The ARN of a queue (SQS), topic (SNS), event bus, stream (Kinesis, Firehose), function
+    (Lambda) or state machine (Step Functions)."""
+    body: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    """The message body. The placeholders <aws.scheduler.scheduled-time>, .execution-id,
+    .attempt-number and .schedule-arn are replaced with the run's values. If empty, an event that
+    names the job is sent."""
+    parameters: dict[str, str] = Field(default_factory=dict)
+    """Service parameters: MessageGroupId for a queue or topic, Source and DetailType for an event
+    bus, PartitionKey for a stream."""
+    max_age: Duration = ""
+    """Stop retrying a run this long after its first attempt."""
+    role: Annotated[str, Field(max_length=1_600)] = ""
+    """The IAM role that EventBridge Scheduler clients specify. It is only stored for them; the
+    connection provides the credentials."""
 
     @model_validator(mode="after")
     def _check_service_options(self) -> Self:

@@ -20,42 +20,17 @@ class Lambda(Message):
     METHOD: ClassVar[str] = "INVOKE"
     PORTS: ClassVar[Mapping[str, int]] = WEB
 
-    function: Annotated[
-        str,
-        Field(
-            pattern=r"^[A-Za-z0-9_.:$-]+$",
-            max_length=256,
-            description=(
-                "The function's name or ARN, optionally with a version or alias: nightly:prod."
-            ),
-        ),
-    ]
-    wait: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether to wait for the function's response, up to the job's timeout. "
-                "Otherwise the run succeeds once AWS accepts the event, and AWS retries "
-                "failed calls."
-            )
-        ),
-    ] = True
-    body: Annotated[
-        JsonBody,
-        Field(
-            description="The event to pass to the function, as JSON. Defaults to an empty event."
-        ),
-    ] = ""
-    headers: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.MESSAGE_HEADERS.maximum,
-            description=(
-                "Values passed as client_context.custom, along with the run's identifiers. "
-                "Requires wait."
-            ),
-        ),
-    ] = Field(default_factory=dict)
+    function: Annotated[str, Field(pattern=r"^[A-Za-z0-9_.:$-]+$", max_length=256)]
+    """The function's name or ARN, optionally with a version or alias: nightly:prod."""
+    wait: bool = True
+    """Whether to wait for the function's response, up to the job's timeout. Otherwise the run
+    succeeds once AWS accepts the event, and AWS retries failed calls."""
+    body: JsonBody = ""
+    """The event to pass to the function, as JSON. Defaults to an empty event."""
+    headers: Annotated[dict[str, str], Field(max_length=limits.MESSAGE_HEADERS.maximum)] = Field(
+        default_factory=dict
+    )
+    """Values passed as client_context.custom, along with the run's identifiers. Requires wait."""
 
     @model_validator(mode="after")
     def _check_async_options(self) -> Self:

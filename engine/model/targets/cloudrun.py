@@ -34,51 +34,26 @@ class CloudRun(Server):
         Field(
             pattern=r"^projects/[A-Za-z0-9.:-]+/locations/[a-z0-9-]+/jobs/[a-z0-9-]+$",
             max_length=300,
-            description=(
-                "The Cloud Run job's full name, such as "
-                "projects/shop/locations/europe-west1/jobs/nightly."
-            ),
         ),
     ]
+    """The Cloud Run job's full name, such as projects/shop/locations/europe-west1/jobs/nightly."""
     args: Annotated[
         tuple[Annotated[str, Field(max_length=TEXT_MAX)], ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="Arguments that replace those of the Cloud Run job.",
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = ()
+    """Arguments that replace those of the Cloud Run job."""
     env: Annotated[
         dict[
             Annotated[str, Field(pattern=r"^[^=\s]+$", max_length=500)],
             Annotated[str, Field(coerce_numbers_to_str=True, max_length=TEXT_MAX)],
         ],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "Environment variables added to the Cloud Run job's own and to those that "
-                "identify the run."
-            ),
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = Field(default_factory=dict)
-    tasks: Annotated[
-        int | None,
-        Field(
-            ge=1,
-            le=10_000,
-            description=(
-                "The number of tasks to run. If empty, the Cloud Run job's setting applies."
-            ),
-        ),
-    ] = None
-    container: Annotated[
-        str,
-        Field(
-            max_length=63,
-            description=(
-                "The container that receives args and env, if the Cloud Run job has several."
-            ),
-        ),
-    ] = ""
+    """Environment variables added to the Cloud Run job's own and to those that identify the run."""
+    tasks: Annotated[int | None, Field(ge=1, le=10_000)] = None
+    """The number of tasks to run. If empty, the Cloud Run job's setting applies."""
+    container: Annotated[str, Field(max_length=63)] = ""
+    """The container that receives args and env, if the Cloud Run job has several."""
 
     @field_validator("args", "env")
     @classmethod

@@ -28,76 +28,31 @@ Path = Annotated[str, Field(max_length=4_000)]
 class Command(Line):
     """Options for a shell command: what to run, where, and with which restrictions."""
 
-    labels: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The labels of the worker that runs the command, such as host: db1. If "
-                "empty, the cluster's leader runs it."
-            ),
-        ),
-    ] = Field(default_factory=dict)
-    max_wait: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long a scheduled run waits for a worker before it is missed, such as 2h. "
-                "Unlimited by default."
-            )
-        ),
-    ] = ""
-    user: Annotated[
-        str,
-        Field(
-            pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$",
-            description=(
-                "The user to run the command as. Defaults to the user that runs the node or worker."
-            ),
-        ),
-    ] = ""
-    mode: Annotated[
-        Mode,
-        Field(
-            description=(
-                "How the command is isolated. host: not at all, as with cron. sandbox: it "
-                "sees only the machine's programs and the paths listed here."
-            )
-        ),
-    ] = "host"
-    network: Annotated[
-        bool, Field(description="Whether a sandboxed command has network access.")
-    ] = False
-    read: Annotated[
-        tuple[Path, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="The paths that a sandboxed command may read.",
-        ),
-    ] = ()
-    write: Annotated[
-        tuple[Path, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="The paths that a sandboxed command may modify.",
-        ),
-    ] = ()
-    cpus: Annotated[
-        float,
-        Field(gt=0, le=1024, description="The number of CPUs that a sandboxed command may use."),
-    ] = 1.0
-    memory: Annotated[
-        int,
-        Field(ge=8, le=1 << 24, description="The memory that a sandboxed command may use, in MiB."),
-    ] = 512
-    processes: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=100_000,
-            description="The maximum number of processes and threads in a sandboxed command.",
-        ),
-    ] = 64
+    labels: Annotated[dict[str, str], Field(max_length=limits.LIST_ITEMS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The labels of the worker that runs the command, such as host: db1. If empty, the cluster's
+    leader runs it."""
+    max_wait: Duration = ""
+    """How long a scheduled run waits for a worker before it is missed, such as 2h. Unlimited by
+    default."""
+    user: Annotated[str, Field(pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$")] = ""
+    """The user to run the command as. Defaults to the user that runs the node or worker."""
+    mode: Mode = "host"
+    """How the command is isolated. host: not at all, as with cron. sandbox: it sees only the
+    machine's programs and the paths listed here."""
+    network: bool = False
+    """Whether a sandboxed command has network access."""
+    read: Annotated[tuple[Path, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The paths that a sandboxed command may read."""
+    write: Annotated[tuple[Path, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The paths that a sandboxed command may modify."""
+    cpus: Annotated[float, Field(gt=0, le=1024)] = 1.0
+    """The number of CPUs that a sandboxed command may use."""
+    memory: Annotated[int, Field(ge=8, le=1 << 24)] = 512
+    """The memory that a sandboxed command may use, in MiB."""
+    processes: Annotated[int, Field(ge=1, le=100_000)] = 64
+    """The maximum number of processes and threads in a sandboxed command."""
 
     @property
     def address(self) -> str:

@@ -51,135 +51,50 @@ class Container(Server):
     model_config = ConfigDict(coerce_numbers_to_str=True)  # allows `user: 1000`, as Compose does
 
     connection: Annotated[
-        str,
-        Field(
-            max_length=257,
-            description=(
-                "The name of a connection to a container engine. Without a connection or "
-                "url, the engine on the leader node is used."
-            ),
-            json_schema_extra=reference_schema("connection"),
-        ),
+        str, Field(max_length=257, json_schema_extra=reference_schema("connection"))
     ] = ""
-    image: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description="The container image, such as ghcr.io/acme/report:3 or alpine.",
-        ),
-    ]
-    command: Annotated[
-        CommandLine,
-        Field(
-            description=(
-                "The program and its arguments, as a line or a list. Defaults to the image's "
-                "command. No shell is involved; to use one, write sh -c '...'."
-            )
-        ),
-    ] = ""
-    entrypoint: Annotated[
-        CommandLine,
-        Field(
-            description=(
-                "The entry point that receives the command. Defaults to the image's entry point."
-            )
-        ),
-    ] = ""
-    env: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The container's environment variables. Write a secret as ${secret:NAME}; "
-                "anyone with access to the container engine can read its value."
-            ),
-        ),
-    ] = Field(default_factory=dict)
-    input: Annotated[
-        str,
-        Field(
-            max_length=limits.PAYLOAD.maximum,
-            description="The container's standard input, at most 64 KiB.",
-        ),
-    ] = ""
-    directory: Annotated[
-        str,
-        Field(
-            max_length=4_000,
-            description="The container's working directory. Defaults to the image's setting.",
-        ),
-    ] = ""
+    """The name of a connection to a container engine. Without a connection or url, the engine on
+    the leader node is used."""
+    image: Annotated[str, Field(max_length=500)]
+    """The container image, such as ghcr.io/acme/report:3 or alpine."""
+    command: CommandLine = ""
+    """The program and its arguments, as a line or a list. Defaults to the image's command. No shell
+    is involved; to use one, write sh -c '...'."""
+    entrypoint: CommandLine = ""
+    """The entry point that receives the command. Defaults to the image's entry point."""
+    env: Annotated[dict[str, str], Field(max_length=limits.LIST_ITEMS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The container's environment variables. Write a secret as ${secret:NAME}; anyone with access
+    to the container engine can read its value."""
+    input: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    """The container's standard input, at most 64 KiB."""
+    directory: Annotated[str, Field(max_length=4_000)] = ""
+    """The container's working directory. Defaults to the image's setting."""
     user: Annotated[
         str,
         Field(
             pattern=r"^([A-Za-z0-9_][A-Za-z0-9_.-]*(:[A-Za-z0-9_][A-Za-z0-9_.-]*)?)?$",
             max_length=200,
-            description=(
-                "The user to run the container as, such as 1000:1000. Defaults to the "
-                "image's setting."
-            ),
         ),
     ] = ""
-    volumes: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The volumes to mount, such as data:/data. Mounting a directory of the "
-                "engine's host, such as /srv/reports:/reports:ro, requires the permission "
-                "command:run."
-            ),
-        ),
-    ] = ()
-    network: Annotated[
-        str,
-        Field(
-            pattern=r"^([A-Za-z0-9][A-Za-z0-9_.-]*)?$",
-            max_length=200,
-            description=(
-                "The container's network: a network name, none, or host, which requires the "
-                "permission command:run. Defaults to the engine's default network."
-            ),
-        ),
-    ] = ""
-    cpus: Annotated[
-        float | None,
-        Field(
-            gt=0,
-            le=1024,
-            description=(
-                "The number of CPUs that the container may use. If empty, there is no limit."
-            ),
-        ),
-    ] = None
-    memory: Annotated[
-        int | None,
-        Field(
-            ge=8,
-            le=1 << 24,
-            description=(
-                "The memory that the container may use, in MiB. If empty, there is no limit."
-            ),
-        ),
-    ] = None
-    pull: Annotated[
-        Literal["missing", "always", "never"],
-        Field(description="When to pull the image from the registry."),
-    ] = "missing"
-    registry_user: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description="The user name for pulling the image, if the registry requires a login.",
-        ),
-    ] = ""
-    registry_password: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description="The registry password or token, written as ${secret:NAME}.",
-        ),
-    ] = ""
+    """The user to run the container as, such as 1000:1000. Defaults to the image's setting."""
+    volumes: Annotated[tuple[str, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The volumes to mount, such as data:/data. Mounting a directory of the engine's host, such as
+    /srv/reports:/reports:ro, requires the permission command:run."""
+    network: Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_.-]*)?$", max_length=200)] = ""
+    """The container's network: a network name, none, or host, which requires the permission
+    command:run. Defaults to the engine's default network."""
+    cpus: Annotated[float | None, Field(gt=0, le=1024)] = None
+    """The number of CPUs that the container may use. If empty, there is no limit."""
+    memory: Annotated[int | None, Field(ge=8, le=1 << 24)] = None
+    """The memory that the container may use, in MiB. If empty, there is no limit."""
+    pull: Literal["missing", "always", "never"] = "missing"
+    """When to pull the image from the registry."""
+    registry_user: Annotated[str, Field(max_length=500)] = ""
+    """The user name for pulling the image, if the registry requires a login."""
+    registry_password: Annotated[str, Field(max_length=500)] = ""
+    """The registry password or token, written as ${secret:NAME}."""
     grace_period: GracePeriod = "2s"
     success_codes: SuccessCodes = (0,)
     output: OutputLimit = 16 * 1024

@@ -25,34 +25,18 @@ class Grpc(Message):
     SECURED: ClassVar[str] = "grpcs"
 
     method: Annotated[
-        str,
-        Field(
-            pattern=r"^[A-Za-z_][A-Za-z0-9_.]*/[A-Za-z_][A-Za-z0-9_]*$",
-            max_length=500,
-            description="The gRPC method to call, such as package.Service/Method.",
-        ),
+        str, Field(pattern=r"^[A-Za-z_][A-Za-z0-9_.]*/[A-Za-z_][A-Za-z0-9_]*$", max_length=500)
     ]
-    body: Annotated[
-        JsonBody, Field(description="The request message, as JSON. Defaults to an empty message.")
-    ] = ""
-    headers: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.MESSAGE_HEADERS.maximum,
-            description="The gRPC metadata to send, in addition to the run's identifiers.",
-        ),
-    ] = Field(default_factory=dict)
-    descriptors: Annotated[
-        Base64,
-        Field(
-            max_length=limits.PAYLOAD.maximum,
-            description=(
-                "The descriptor set, as base64, if the server has no reflection and the "
-                "connection provides none. Create it with protoc --include_imports "
-                "--descriptor_set_out."
-            ),
-        ),
-    ] = ""
+    """The gRPC method to call, such as package.Service/Method."""
+    body: JsonBody = ""
+    """The request message, as JSON. Defaults to an empty message."""
+    headers: Annotated[dict[str, str], Field(max_length=limits.MESSAGE_HEADERS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The gRPC metadata to send, in addition to the run's identifiers."""
+    descriptors: Annotated[Base64, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    """The descriptor set, as base64, if the server has no reflection and the connection provides
+    none. Create it with protoc --include_imports --descriptor_set_out."""
 
     @field_validator("headers")
     @classmethod

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Final
+from typing import ClassVar, Final
 from uuid import UUID
 
-from pydantic import Field, field_validator
+from pydantic import field_validator
 
 from engine.core import limits
 from engine.core.durations import parse_duration
@@ -27,39 +27,17 @@ class Heartbeat(Options):
 
     METHOD: ClassVar[str] = "PING"
 
-    grace: Annotated[
-        Duration, Field(description="How long after the fire time the first ping may arrive.")
-    ] = "5m"
-    shortest: Annotated[
-        Duration,
-        Field(
-            description="The minimum duration of a run. A run that ends sooner counts as failed."
-        ),
-    ] = ""
-    longest: Annotated[
-        Duration,
-        Field(
-            description=(
-                "The maximum duration of a run. A run that has not reported its end by then "
-                "counts as failed."
-            )
-        ),
-    ] = "1h"
-    key: Annotated[
-        str,
-        Field(
-            description=(
-                "The UUID for the ping URL, to keep one that another monitoring service already "
-                "assigned."
-            )
-        ),
-    ] = ""
-    resume_on_ping: Annotated[
-        bool,
-        Field(
-            description="Enable the job again if it is disabled and the end of a run is reported."
-        ),
-    ] = False
+    grace: Duration = "5m"
+    """How long after the fire time the first ping may arrive."""
+    shortest: Duration = ""
+    """The minimum duration of a run. A run that ends sooner counts as failed."""
+    longest: Duration = "1h"
+    """The maximum duration of a run. A run that has not reported its end by then counts as
+    failed."""
+    key: str = ""
+    """The UUID for the ping URL, to keep one that another monitoring service already assigned."""
+    resume_on_ping: bool = False
+    """Enable the job again if it is disabled and the end of a run is reported."""
 
     @field_validator("grace", "longest")
     @classmethod

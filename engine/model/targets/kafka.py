@@ -49,27 +49,12 @@ class Kafka(Message):
     SECURED: ClassVar[str] = "kafka+ssl"
     KEY: ClassVar[str] = "key"
 
-    topic: Annotated[
-        str, Field(pattern=r"^[A-Za-z0-9._-]{1,249}$", description="The Kafka topic to write to.")
-    ]
-    key: Annotated[
-        str,
-        Field(
-            max_length=1_000,
-            description="The message key. Messages with the same key go to the same partition.",
-        ),
-    ] = ""
-    partition: Annotated[
-        int | None,
-        Field(
-            ge=0,
-            le=2**31 - 1,
-            description=(
-                "The partition number, from 0. If empty, the key selects it, or any partition is "
-                "used."
-            ),
-        ),
-    ] = None
+    topic: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")]
+    """The Kafka topic to write to."""
+    key: Annotated[str, Field(max_length=1_000)] = ""
+    """The message key. Messages with the same key go to the same partition."""
+    partition: Annotated[int | None, Field(ge=0, le=2**31 - 1)] = None
+    """The partition number, from 0. If empty, the key selects it, or any partition is used."""
 
     @field_validator("url")
     @classmethod

@@ -38,96 +38,35 @@ class Kubernetes(Server):
     METHOD: ClassVar[str] = "RUN"
     PORTS: ClassVar[Mapping[str, int]] = {"https": 443, "http": 80}
 
-    namespace: Annotated[
-        str,
-        Field(
-            pattern=f"^({_NAME})?$",
-            description=(
-                "The Kubernetes namespace. Defaults to the manifest's namespace, or else default."
-            ),
-        ),
-    ] = ""
-    image: Annotated[
-        str,
-        Field(
-            pattern=r"^\S*$",
-            max_length=1_000,
-            description=(
-                "The container image, such as registry.example.com/etl:2. This and the "
-                "following fields describe one container. With a manifest or a CronJob, they "
-                "override its first container."
-            ),
-        ),
-    ] = ""
-    command: Annotated[
-        tuple[Text, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="The command that replaces the image's entry point.",
-        ),
-    ] = ()
-    args: Annotated[
-        tuple[Text, ...],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="The arguments passed to the container's command.",
-        ),
-    ] = ()
-    env: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The container's environment variables. Write a secret as ${secret:NAME}; "
-                "anyone who can read pods in that namespace can read its value."
-            ),
-        ),
-    ] = Field(default_factory=dict)
-    resources: Annotated[
-        dict[Literal["requests", "limits"], dict[str, Quantity]],
-        Field(
-            description=(
-                "The container's resource requests and limits, such as limits: {cpu: 500m, "
-                "memory: 1Gi}."
-            )
-        ),
-    ] = Field(default_factory=dict)
-    service_account: Annotated[
-        str,
-        Field(pattern=f"^({_NAME})?$", description="The pod's service account, in its namespace."),
-    ] = ""
-    cronjob: Annotated[
-        str,
-        Field(
-            pattern=f"^({_NAME})?$",
-            description=(
-                "The name of an existing CronJob in the namespace, whose job template is run."
-            ),
-        ),
-    ] = ""
-    manifest: Annotated[
-        dict[str, JsonValue],
-        Field(description="The manifest of a Job, CronJob or PodTemplate, as kubectl accepts it."),
-    ] = Field(default_factory=dict)
-    keep: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long a finished Job stays in the Kubernetes cluster, such as 1d. "
-                "Defaults to the manifest's setting, or else one hour."
-            )
-        ),
-    ] = ""
-    output: Annotated[
-        int,
-        Field(
-            ge=0,
-            le=limits.COMMAND_OUTPUT.maximum,
-            description=(
-                "The characters in the run's excerpt of its log, from the beginning and the end."
-            ),
-        ),
-    ] = 16 * 1024
+    namespace: Annotated[str, Field(pattern=f"^({_NAME})?$")] = ""
+    """The Kubernetes namespace. Defaults to the manifest's namespace, or else default."""
+    image: Annotated[str, Field(pattern=r"^\S*$", max_length=1_000)] = ""
+    """The container image, such as registry.example.com/etl:2. This and the following fields
+    describe one container. With a manifest or a CronJob, they override its first container."""
+    command: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The command that replaces the image's entry point."""
+    args: Annotated[tuple[Text, ...], Field(max_length=limits.LIST_ITEMS.maximum)] = ()
+    """The arguments passed to the container's command."""
+    env: Annotated[dict[str, str], Field(max_length=limits.LIST_ITEMS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The container's environment variables. Write a secret as ${secret:NAME}; anyone who can read
+    pods in that namespace can read its value."""
+    resources: dict[Literal["requests", "limits"], dict[str, Quantity]] = Field(
+        default_factory=dict
+    )
+    """The container's resource requests and limits, such as limits: {cpu: 500m, memory: 1Gi}."""
+    service_account: Annotated[str, Field(pattern=f"^({_NAME})?$")] = ""
+    """The pod's service account, in its namespace."""
+    cronjob: Annotated[str, Field(pattern=f"^({_NAME})?$")] = ""
+    """The name of an existing CronJob in the namespace, whose job template is run."""
+    manifest: dict[str, JsonValue] = Field(default_factory=dict)
+    """The manifest of a Job, CronJob or PodTemplate, as kubectl accepts it."""
+    keep: Duration = ""
+    """How long a finished Job stays in the Kubernetes cluster, such as 1d. Defaults to the
+    manifest's setting, or else one hour."""
+    output: Annotated[int, Field(ge=0, le=limits.COMMAND_OUTPUT.maximum)] = 16 * 1024
+    """The characters in the run's excerpt of its log, from the beginning and the end."""
 
     @classmethod
     def expands_dollars(cls, field: str) -> bool:

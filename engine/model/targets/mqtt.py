@@ -31,38 +31,16 @@ class Mqtt(Message):
     PORTS: ClassVar[Mapping[str, int]] = {"mqtt": 1883, "mqtts": 8883}
     SECURED: ClassVar[str] = "mqtts"
 
-    topic: Annotated[
-        str,
-        Field(min_length=1, description="The MQTT topic to publish to, such as plant/7/pump."),
-        AfterValidator(_is_topic),
-    ]
-    qos: Annotated[
-        Literal[0, 1, 2],
-        Field(
-            description=(
-                "The quality of service. 0: the broker has read the message. 1: the broker "
-                "has accepted it. 2: the broker has accepted it and delivers it to each "
-                "subscriber exactly once."
-            )
-        ),
-    ] = 1
-    retain: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether the broker retains the latest message for clients that subscribe later."
-            )
-        ),
-    ] = False
-    expiration: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long the broker keeps the message for offline subscribers, such as 5m. If "
-                "empty, it never expires."
-            )
-        ),
-    ] = ""
+    topic: Annotated[str, Field(min_length=1), AfterValidator(_is_topic)]
+    """The MQTT topic to publish to, such as plant/7/pump."""
+    qos: Literal[0, 1, 2] = 1
+    """The quality of service. 0: the broker has read the message. 1: the broker has accepted it. 2:
+    the broker has accepted it and delivers it to each subscriber exactly once."""
+    retain: bool = False
+    """Whether the broker retains the latest message for clients that subscribe later."""
+    expiration: Duration = ""
+    """How long the broker keeps the message for offline subscribers, such as 5m. If empty, it never
+    expires."""
 
     @property
     def expiration_s(self) -> int | None:

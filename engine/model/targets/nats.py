@@ -20,24 +20,12 @@ class Nats(Message):
     SECURED: ClassVar[str] = "tls"
     PLACE: ClassVar[str] = "subject"
 
-    subject: Annotated[
-        str,
-        Field(
-            pattern=r"^[^\s*>.]+(\.[^\s*>.]+)*$",
-            max_length=500,
-            description="The NATS subject to publish to, such as a.b.",
-        ),
-    ]
-    delivery: Annotated[
-        Literal["jetstream", "request", "core"],
-        Field(
-            description=(
-                "What counts as delivered. jetstream: a stream has stored the message, once "
-                "for all attempts of a run. request: a service has replied. core: the server "
-                "has received it, even if there are no subscribers."
-            )
-        ),
-    ] = "jetstream"
+    subject: Annotated[str, Field(pattern=r"^[^\s*>.]+(\.[^\s*>.]+)*$", max_length=500)]
+    """The NATS subject to publish to, such as a.b."""
+    delivery: Literal["jetstream", "request", "core"] = "jetstream"
+    """What counts as delivered. jetstream: a stream has stored the message, once for all attempts
+    of a run. request: a service has replied. core: the server has received it, even if there are no
+    subscribers."""
 
     @property
     def place(self) -> str:

@@ -15,25 +15,14 @@ class Notification(Options):
 
     METHOD: ClassVar[str] = "TELL"
 
-    channel: Annotated[
-        str,
-        Field(
-            pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$",
-            description=(
-                "The channel to notify, looked up in the job's namespace and then in `default`."
-            ),
-        ),
-    ]
-    title: Annotated[
-        str, Field(min_length=1, max_length=200, description="The title of the message.")
-    ]
-    text: Annotated[str, Field(max_length=10_000, description="The text of the message.")] = ""
-    urgent: Annotated[
-        bool,
-        Field(
-            description="Whether the notification may wake people, if the channel supports that."
-        ),
-    ] = False
+    channel: Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$")]
+    """The channel to notify, looked up in the job's namespace and then in `default`."""
+    title: Annotated[str, Field(min_length=1, max_length=200)]
+    """The title of the message."""
+    text: Annotated[str, Field(max_length=10_000)] = ""
+    """The text of the message."""
+    urgent: bool = False
+    """Whether the notification may wake people, if the channel supports that."""
 
     @property
     def address(self) -> str:

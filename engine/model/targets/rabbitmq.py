@@ -30,43 +30,19 @@ class RabbitMq(Message):
     SECURED: ClassVar[str] = "amqps"
     PLACE: ClassVar[str] = "routing_key"
 
-    exchange: Annotated[
-        str,
-        Field(
-            pattern=r"^[A-Za-z0-9_.:@#,/+ -]*$",
-            max_length=127,
-            description=(
-                "The exchange to publish to. If empty, the default exchange, whose routing "
-                "keys are queue names."
-            ),
-        ),
-    ] = ""
-    routing_key: Annotated[
-        str,
-        AfterValidator(_is_short),
-        Field(description="The routing key by which the exchange selects queues."),
-    ] = ""
-    mandatory: Annotated[
-        bool, Field(description="Whether a message that reaches no queue is a failure.")
-    ] = True
-    persistent: Annotated[
-        bool,
-        Field(description="Whether the message survives a server restart in a durable queue."),
-    ] = True
-    priority: Annotated[
-        int | None,
-        Field(
-            ge=0, le=255, description="The message's priority, in queues that support priorities."
-        ),
-    ] = None
-    expiration: Annotated[
-        Duration,
-        Field(
-            description=(
-                "How long the message may wait in a queue, such as 5m. If empty, it never expires."
-            )
-        ),
-    ] = ""
+    exchange: Annotated[str, Field(pattern=r"^[A-Za-z0-9_.:@#,/+ -]*$", max_length=127)] = ""
+    """The exchange to publish to. If empty, the default exchange, whose routing keys are queue
+    names."""
+    routing_key: Annotated[str, AfterValidator(_is_short)] = ""
+    """The routing key by which the exchange selects queues."""
+    mandatory: bool = True
+    """Whether a message that reaches no queue is a failure."""
+    persistent: bool = True
+    """Whether the message survives a server restart in a durable queue."""
+    priority: Annotated[int | None, Field(ge=0, le=255)] = None
+    """The message's priority, in queues that support priorities."""
+    expiration: Duration = ""
+    """How long the message may wait in a queue, such as 5m. If empty, it never expires."""
 
     @model_validator(mode="after")
     def _check_destination(self) -> Self:

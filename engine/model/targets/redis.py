@@ -44,34 +44,15 @@ class Redis(Message):
     SECURED: ClassVar[str] = "rediss"
     PLACE: ClassVar[str] = "key"
 
-    key: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=500,
-            description="The name of the Redis stream, list or channel.",
-        ),
-    ]
-    delivery: Annotated[
-        Literal["stream", "list", "channel"],
-        Field(
-            description=(
-                "How the message is written. stream: as an entry with the headers and body "
-                "as fields. list: the body is appended. channel: the body is published to "
-                "current subscribers, even if there are none."
-            )
-        ),
-    ] = "stream"
-    max_length: Annotated[
-        int | None,
-        Field(
-            ge=1,
-            description=(
-                "The approximate number of latest entries that the stream retains. If empty, it "
-                "retains all."
-            ),
-        ),
-    ] = None
+    key: Annotated[str, Field(min_length=1, max_length=500)]
+    """The name of the Redis stream, list or channel."""
+    delivery: Literal["stream", "list", "channel"] = "stream"
+    """How the message is written. stream: as an entry with the headers and body as fields. list:
+    the body is appended. channel: the body is published to current subscribers, even if there are
+    none."""
+    max_length: Annotated[int | None, Field(ge=1)] = None
+    """The approximate number of latest entries that the stream retains. If empty, it retains
+    all."""
 
     @field_validator("url")
     @classmethod

@@ -35,23 +35,11 @@ class Server(Options):
     """The URL scheme of the protocol's encrypted connections."""
 
     connection: Annotated[
-        str,
-        Field(
-            max_length=257,
-            description="The name of the connection that provides the server's address.",
-            json_schema_extra=reference_schema("connection"),
-        ),
+        str, Field(max_length=257, json_schema_extra=reference_schema("connection"))
     ] = ""
-    url: Annotated[
-        str,
-        Field(
-            max_length=2_000,
-            description=(
-                "The server's URL, if no connection is set. Write a password in it as "
-                "${secret:NAME}."
-            ),
-        ),
-    ] = ""
+    """The name of the connection that provides the server's address."""
+    url: Annotated[str, Field(max_length=2_000)] = ""
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
 
     @model_validator(mode="after")
     def _names_one_server(self) -> Self:
@@ -147,16 +135,12 @@ class Message(Server):
     KEY: ClassVar[str] = ""
     """The name of the option that holds the ordering key, if the server partitions by one."""
 
-    body: Annotated[
-        str, Field(max_length=limits.PAYLOAD.maximum, description="The message body.")
-    ] = ""
-    headers: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.MESSAGE_HEADERS.maximum,
-            description="The headers to send, in addition to those that identify the run.",
-        ),
-    ] = Field(default_factory=dict)
+    body: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    """The message body."""
+    headers: Annotated[dict[str, str], Field(max_length=limits.MESSAGE_HEADERS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: CloudEvent = Field(default_factory=dict)
 
     @field_validator("headers")

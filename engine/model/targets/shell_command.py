@@ -65,39 +65,18 @@ class Line(Options):
 
     METHOD: ClassVar[str] = "RUN"
 
-    run: Annotated[
-        str,
-        Field(
-            min_length=1,
-            max_length=limits.PAYLOAD.maximum,
-            description="The command, passed to the shell unchanged. It may span several lines.",
-        ),
-    ]
-    directory: Annotated[
-        str,
-        Field(
-            max_length=4_000,
-            description="The command's working directory. Defaults to the user's home directory.",
-        ),
-    ] = ""
-    env: Annotated[
-        dict[str, str],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description="The command's environment variables. Write a secret as ${secret:NAME}.",
-        ),
-    ] = Field(default_factory=dict)
-    input: Annotated[
-        str, Field(max_length=limits.PAYLOAD.maximum, description="The command's standard input.")
-    ] = ""
-    shell: Annotated[
-        str,
-        Field(
-            pattern=r"^/[^\x00-\x20]+$",
-            max_length=500,
-            description="The shell that runs the command, invoked with -c.",
-        ),
-    ] = "/bin/sh"
+    run: Annotated[str, Field(min_length=1, max_length=limits.PAYLOAD.maximum)]
+    """The command, passed to the shell unchanged. It may span several lines."""
+    directory: Annotated[str, Field(max_length=4_000)] = ""
+    """The command's working directory. Defaults to the user's home directory."""
+    env: Annotated[dict[str, str], Field(max_length=limits.LIST_ITEMS.maximum)] = Field(
+        default_factory=dict
+    )
+    """The command's environment variables. Write a secret as ${secret:NAME}."""
+    input: Annotated[str, Field(max_length=limits.PAYLOAD.maximum)] = ""
+    """The command's standard input."""
+    shell: Annotated[str, Field(pattern=r"^/[^\x00-\x20]+$", max_length=500)] = "/bin/sh"
+    """The shell that runs the command, invoked with -c."""
     success_codes: SuccessCodes = (0,)
     output: OutputLimit = 16 * 1024
     grace_period: GracePeriod = DEFAULT_GRACE

@@ -137,21 +137,14 @@ class Sql(Server):
             Annotated[str, Field(pattern=f"^{NAME}$", max_length=60)],
             Parameter,
         ],
-        Field(
-            max_length=limits.LIST_ITEMS.maximum,
-            description=(
-                "The statement's parameter values by name: days is bound to :days. Values "
-                "are sent separately from the statement, and a null is sent as NULL."
-            ),
-        ),
+        Field(max_length=limits.LIST_ITEMS.maximum),
     ] = Field(default_factory=dict)
-    search_path: Annotated[
-        str,
-        Field(max_length=500, description="The PostgreSQL schemas to search, separated by commas."),
-    ] = ""
-    read_only: Annotated[
-        bool, Field(description="Whether the database server must reject any change to data.")
-    ] = False
+    """The statement's parameter values by name: days is bound to :days. Values are sent separately
+    from the statement, and a null is sent as NULL."""
+    search_path: Annotated[str, Field(max_length=500)] = ""
+    """The PostgreSQL schemas to search, separated by commas."""
+    read_only: bool = False
+    """Whether the database server must reject any change to data."""
 
     @classmethod
     def is_encrypted(cls, server: Connection) -> bool:

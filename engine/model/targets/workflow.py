@@ -50,113 +50,52 @@ Inputs: TypeAlias = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")], 
 class Position(Checked):
     """The position of a workflow step on the editor's canvas."""
 
-    x: Annotated[float, Field(description="The horizontal coordinate.")]
-    y: Annotated[float, Field(description="The vertical coordinate.")]
+    x: float
+    """The horizontal coordinate."""
+    y: float
+    """The vertical coordinate."""
 
 
 class Node(Checked):
     """A workflow step: what it does, and when it starts."""
 
-    type: Annotated[
-        str,
-        Field(
-            pattern=r"^[a-z_]{1,40}$",
-            description=(
-                "The step's type: job, condition, approval, delay, transform, parallel, "
-                "join, trigger, sub_workflow, script, or a job protocol such as http, sql or "
-                "kafka."
-            ),
-        ),
-    ]
-    name: Annotated[str, Field(max_length=200, description="The step's title.")] = ""
+    type: Annotated[str, Field(pattern=r"^[a-z_]{1,40}$")]
+    """The step's type: job, condition, approval, delay, transform, parallel, join, trigger,
+    sub_workflow, script, or a job protocol such as http, sql or kafka."""
+    name: Annotated[str, Field(max_length=200)] = ""
+    """The step's title."""
     description: Description = ""
-    config: Annotated[
-        dict[str, Any], Field(description="The step's settings, which depend on its type.")
-    ] = Field(default_factory=dict)
-    condition: Annotated[
-        Join,
-        Field(
-            description=(
-                "When the step starts: after all or any of the preceding steps have succeeded or "
-                "completed."
-            )
-        ),
-    ] = "all_success"
-    each: Annotated[
-        Expression,
-        Field(
-            description=(
-                "An expression that gives a list. The step runs once for each entry, available "
-                "as `item`."
-            )
-        ),
-    ] = ""
-    every_worker: Annotated[
-        bool,
-        Field(description="Run a script step once on every worker that has the step's labels."),
-    ] = False
-    parallel: Annotated[
-        int,
-        Field(
-            ge=1,
-            le=limits.PARALLEL_ITEMS.maximum,
-            description="How many of the step's entries or workers run at the same time.",
-        ),
-    ] = 50
-    compensates: Annotated[
-        str,
-        Field(
-            description=(
-                "The step that this step undoes, if that step succeeded and the workflow run fails."
-            )
-        ),
-    ] = ""
-    undoes: Annotated[
-        str,
-        Field(
-            description=(
-                "The earlier step that this cleanup step undoes. A resume or retry repeats that "
-                "step if work between the two must run again."
-            )
-        ),
-    ] = ""
-    position: Annotated[Position | None, Field(description="Where the editor shows the step.")] = (
-        None
-    )
-    timeout: Annotated[
-        Duration,
-        Field(description="The time limit of each attempt, for a step that sends a request."),
-    ] = ""
-    retry_policy: Annotated[
-        dict[str, Any] | None,
-        Field(description="The retry policy of a step that sends a request, as for a job."),
-    ] = None
-    success_condition: Annotated[
-        str,
-        Field(
-            description="A CEL expression that the response must meet, such as response.json.ok."
-        ),
-    ] = ""
-    metrics: Annotated[
-        dict[str, Any] | None,
-        Field(description="The metrics to take from the step's response, as for a job."),
-    ] = None
-    guarantee: Annotated[
-        str,
-        Field(
-            description=(
-                "The step's delivery guarantee: at_least_once, at_most_once or effect_once, as "
-                "for a job."
-            )
-        ),
-    ] = ""
-    semaphores: Annotated[
-        tuple[str, ...],
-        Field(description="The semaphores from which a step that sends a request takes a permit."),
-    ] = ()
-    on_full: Annotated[
-        str, Field(description="What the step does if a semaphore is full: wait or skip.")
-    ] = ""
+    config: dict[str, Any] = Field(default_factory=dict)
+    """The step's settings, which depend on its type."""
+    condition: Join = "all_success"
+    """When the step starts: after all or any of the preceding steps have succeeded or completed."""
+    each: Expression = ""
+    """An expression that gives a list. The step runs once for each entry, available as `item`."""
+    every_worker: bool = False
+    """Run a script step once on every worker that has the step's labels."""
+    parallel: Annotated[int, Field(ge=1, le=limits.PARALLEL_ITEMS.maximum)] = 50
+    """How many of the step's entries or workers run at the same time."""
+    compensates: str = ""
+    """The step that this step undoes, if that step succeeded and the workflow run fails."""
+    undoes: str = ""
+    """The earlier step that this cleanup step undoes. A resume or retry repeats that step if work
+    between the two must run again."""
+    position: Position | None = None
+    """Where the editor shows the step."""
+    timeout: Duration = ""
+    """The time limit of each attempt, for a step that sends a request."""
+    retry_policy: dict[str, Any] | None = None
+    """The retry policy of a step that sends a request, as for a job."""
+    success_condition: str = ""
+    """A CEL expression that the response must meet, such as response.json.ok."""
+    metrics: dict[str, Any] | None = None
+    """The metrics to take from the step's response, as for a job."""
+    guarantee: str = ""
+    """The step's delivery guarantee: at_least_once, at_most_once or effect_once, as for a job."""
+    semaphores: tuple[str, ...] = ()
+    """The semaphores from which a step that sends a request takes a permit."""
+    on_full: str = ""
+    """What the step does if a semaphore is full: wait or skip."""
 
     @model_serializer(mode="wrap")
     def _omit_defaults(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -174,48 +113,36 @@ class Node(Checked):
 class Edge(Checked):
     """A workflow edge: the target step follows if the source step ends as `condition` says."""
 
-    source_node: Annotated[str, Field(description="The ID of the earlier step.")]
-    target_node: Annotated[str, Field(description="The ID of the step that follows.")]
-    condition: Annotated[
-        When,
-        Field(
-            description=(
-                "How the earlier step must end. complete: with success or failure. true, false: "
-                "the result of a condition step."
-            )
-        ),
-    ] = "success"
+    source_node: str
+    """The ID of the earlier step."""
+    target_node: str
+    """The ID of the step that follows."""
+    condition: When = "success"
+    """How the earlier step must end. complete: with success or failure. true, false: the result of
+    a condition step."""
 
 
 class Condition(Checked):
     """A step that evaluates an expression and follows its `true` or `false` edges."""
 
-    expression: Annotated[
-        Expression,
-        Field(min_length=1, description="A CEL expression, such as steps.extract.output.rows > 0."),
-    ]
+    expression: Annotated[Expression, Field(min_length=1)]
+    """A CEL expression, such as steps.extract.output.rows > 0."""
 
 
 class Transform(Checked):
     """A step that computes its output from other values."""
 
-    output: Annotated[
-        Any, Field(description="The step's output. Strings may contain expressions, as ${{ ... }}.")
-    ]
+    output: Any
+    """The step's output. Strings may contain expressions, as ${{ ... }}."""
 
 
 class Delay(Checked):
     """A step that waits for a duration or until a time."""
 
-    duration: Annotated[
-        Duration, Field(description="How long to wait, up to 366d. Set either this or `until`.")
-    ] = ""
-    until: Annotated[
-        str,
-        Field(
-            description="The RFC 3339 time to wait until. It may be an expression, as ${{ ... }}."
-        ),
-    ] = ""
+    duration: Duration = ""
+    """How long to wait, up to 366d. Set either this or `until`."""
+    until: str = ""
+    """The RFC 3339 time to wait until. It may be an expression, as ${{ ... }}."""
 
     @model_validator(mode="after")
     def _check_duration(self) -> Self:
@@ -229,46 +156,24 @@ class Delay(Checked):
 class Approval(Checked):
     """A step that waits for a person's approval."""
 
-    message: Annotated[
-        str, Field(max_length=2_000, description="The question shown to the approvers.")
-    ] = ""
-    approvers: Annotated[
-        tuple[str, ...],
-        Field(
-            max_length=100,
-            description=(
-                "Who may approve: users, API keys as key:NAME, or teams. If empty, anyone "
-                "with permission to approve in the namespace."
-            ),
-        ),
-    ] = ()
-    timeout: Annotated[
-        Duration, Field(description="How long to wait for a decision before the step fails.")
-    ] = ""
+    message: Annotated[str, Field(max_length=2_000)] = ""
+    """The question shown to the approvers."""
+    approvers: Annotated[tuple[str, ...], Field(max_length=100)] = ()
+    """Who may approve: users, API keys as key:NAME, or teams. If empty, anyone with permission to
+    approve in the namespace."""
+    timeout: Duration = ""
+    """How long to wait for a decision before the step fails."""
 
 
 class OtherJob(Checked):
     """A step that runs a job or another workflow."""
 
-    job: Annotated[
-        str,
-        Field(
-            max_length=257,
-            description="The job to run, as name or namespace/name.",
-            json_schema_extra=reference_schema("job"),
-        ),
-    ] = ""
-    workflow: Annotated[
-        str,
-        Field(
-            max_length=257,
-            json_schema_extra=reference_schema("job"),
-            description="The workflow to run, as name or namespace/name. Set either this or `job`.",
-        ),
-    ] = ""
-    inputs: Annotated[
-        Inputs, Field(description="The values that the job or workflow receives as `inputs`.")
-    ] = Field(default_factory=dict)
+    job: Annotated[str, Field(max_length=257, json_schema_extra=reference_schema("job"))] = ""
+    """The job to run, as name or namespace/name."""
+    workflow: Annotated[str, Field(max_length=257, json_schema_extra=reference_schema("job"))] = ""
+    """The workflow to run, as name or namespace/name. Set either this or `job`."""
+    inputs: Inputs = Field(default_factory=dict)
+    """The values that the job or workflow receives as `inputs`."""
 
     @property
     def ref(self) -> str:
@@ -308,50 +213,23 @@ class WorkflowSteps(Options):
 
     METHOD: ClassVar[str] = "STEPS"
 
-    inputs: Annotated[
-        Inputs,
-        Field(
-            max_length=200,
-            description="The inputs that a workflow run accepts, with their default values.",
-        ),
-    ] = Field(default_factory=dict)
-    variables: Annotated[
-        Inputs,
-        Field(
-            max_length=200, description="Values that are available to all steps of the workflow."
-        ),
-    ] = Field(default_factory=dict)
-    nodes: Annotated[
-        dict[str, Node],
-        Field(
-            min_length=1,
-            max_length=limits.WORKFLOW_STEPS.maximum,
-            description="The workflow's steps, by ID.",
-        ),
-    ]
-    edges: Annotated[
-        tuple[Edge, ...],
-        Field(
-            max_length=limits.WORKFLOW_EDGES.maximum,
-            description=(
-                'The dependencies between steps. An edge can also be written as "extract -> load" '
-                'or "load -> report: failure".'
-            ),
-        ),
-    ] = ()
+    inputs: Annotated[Inputs, Field(max_length=200)] = Field(default_factory=dict)
+    """The inputs that a workflow run accepts, with their default values."""
+    variables: Annotated[Inputs, Field(max_length=200)] = Field(default_factory=dict)
+    """Values that are available to all steps of the workflow."""
+    nodes: Annotated[dict[str, Node], Field(min_length=1, max_length=limits.WORKFLOW_STEPS.maximum)]
+    """The workflow's steps, by ID."""
+    edges: Annotated[tuple[Edge, ...], Field(max_length=limits.WORKFLOW_EDGES.maximum)] = ()
+    """The dependencies between steps. An edge can also be written as "extract -> load" or "load ->
+    report: failure"."""
     # These two are not stored unless they are set, because older nodes would reject them.
     cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
     outputs: Annotated[
         dict[str, Any],
         Field(max_length=limits.REPORTED_VALUES.maximum, description=OUTPUTS, exclude_if=not_),
     ] = Field(default_factory=dict)
-    source: Annotated[
-        str,
-        Field(
-            max_length=limits.WORKFLOW_SOURCE.maximum,
-            description="The workflow's source text with comments, as saved by an editor.",
-        ),
-    ] = ""
+    source: Annotated[str, Field(max_length=limits.WORKFLOW_SOURCE.maximum)] = ""
+    """The workflow's source text with comments, as saved by an editor."""
 
     @property
     def address(self) -> str:

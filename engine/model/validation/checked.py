@@ -13,6 +13,7 @@ from pydantic.fields import FieldInfo
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.field_docstrings import describe_fields
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import check
 from engine.model.validation.reader import TEXT_MAX, one_of
@@ -27,11 +28,18 @@ _BOUNDS: Final = {"ge": "at least", "gt": "more than", "le": "at most", "lt": "l
 
 
 class Checked(BaseModel):
-    """Base class for immutable documents that reject unknown fields."""
+    """Base class for immutable documents that reject unknown fields.
+
+    A docstring below a field becomes its description in schemas, forms and `--help`.
+    """
 
     # A validator is built on first use, because a program uses few of these models.
     model_config = ConfigDict(
-        frozen=True, extra="forbid", str_strip_whitespace=False, defer_build=True
+        frozen=True,
+        extra="forbid",
+        str_strip_whitespace=False,
+        defer_build=True,
+        json_schema_extra=describe_fields,
     )
 
 
