@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
+from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.table import Column
 from app.console.widgets.resource_form import in_chosen_namespace
@@ -21,7 +23,12 @@ def list_autoscalers(console: Console) -> list[types.ScalerStatus]:
     """Return the autoscalers of the chosen namespace that the user may see."""
     if not console.may("scaler:read"):
         return []
-    statuses = console.client.scalers.list_states()["scalers"]
+    try:
+        statuses = console.client.scalers.list_states()["scalers"]
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+        return []  # autoscaling is an optional feature
     return [status for status in statuses if in_chosen_namespace(console, status["scaler"])]
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from starlette.responses import JSONResponse
 
 from app.api.problems import answer
 from tests.kit.page_node import PageNode, assert_rendered, buttons, texts
@@ -30,6 +31,11 @@ def test_the_page_explains_how_to_start_a_worker_and_then_lists_it(tmp_path: Pat
         assert table_of(app, "workers").ids == ["db1"]
         assert table_of(app, "scaler_table").ids == ["etl/pool"]
         assert "Show capacity plan" not in buttons(node.pages.open("workers.workers", ns="web"))
+        no_route = JSONResponse({"error": {"code": "NOT_FOUND", "message": "no route"}}, 404)
+        with node.overriding("GET", "scalers/-/status", no_route):
+            without_autoscaling = node.pages.open("workers.workers")
+        assert not without_autoscaling.error
+        assert "Show capacity plan" not in buttons(without_autoscaling)
 
         own, _ = (
             node.client.jobs.create(
