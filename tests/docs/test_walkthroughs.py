@@ -49,7 +49,8 @@ def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Itera
     folder.mkdir(exist_ok=True)
     config = folder / "config.json"
     http = {"proxy": proxy, "no_proxy": "localhost"}
-    settings = {"dispatcher": {"http": http}, "analytics": {"enabled": False}} | settings
+    settings = {"analytics": {"enabled": False}} | settings
+    settings["dispatcher"] = {"http": http} | settings.get("dispatcher", {})
     config.write_text(json.dumps(settings).replace("$PWD", str(folder)))
     node.flags = ("--config", str(config))
     node.start()

@@ -14,8 +14,8 @@ import yaml
 from engine.model.kinds import KINDS
 
 FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.DOTALL | re.MULTILINE)
-CLIENT_COMMAND = re.compile(r"(^|\| |\$\()(\w+=\S+ )*(chronosctl|curl) ")
-"""Other commands install software or administer the machine, and are not run."""
+CLIENT_COMMAND = re.compile(r"(^|\| |\$\()(\w+=\S+ )*(chronosctl|curl) |^(printf|echo|mv) [^/]*$")
+"""A client, or a write in the current directory. Commands that change the machine are not run."""
 MANUAL_RUN = re.compile(r"\bchronosctl (job (run|trigger)|workflow run) ")
 """These commands can meet an open scheduled run; see `between_runs` in `walkthrough.sh`."""
 FILE_COMMENT = re.compile(r"# (?:(chronosctl .* -f )(\S+\.yaml).*|(\S+\.yaml))\n")

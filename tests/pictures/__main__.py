@@ -109,8 +109,8 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
 
 def capture_failed_command(camera: Camera, node: Node) -> None:
     """Take a screenshot of a load that succeeded once, and then met a duplicate row."""
-    (node.home / "load.py").write_text(LOAD_SCRIPT)
-    command = {"run": "python3 -u - < load.py", "directory": str(node.home)}
+    (node.data_dir.parent / "load.py").write_text(LOAD_SCRIPT)
+    command = {"run": "python3 -u - < load.py", "directory": str(node.data_dir.parent)}
     job = {"name": "load-orders", "namespace": "shop", "schedule": "15 0 * * *", "command": command}
     node.request("POST", "/api/v1/jobs", json=job)
     for _ in range(2):
