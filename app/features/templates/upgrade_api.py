@@ -36,9 +36,10 @@ from app.features.templates.upgrade import (
 )
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
-from engine.guard.caller import access_of
+from engine.guard.caller import KEY_NAME_PREFIX, access_of
 from engine.guard.need import Need
 from engine.model.jobs.job import Job as StoredJob
+from engine.model.resource import key_of
 from engine.model.templates.template import Template, version_order
 from engine.model.templates.template_document import (
     variable_document,
@@ -129,6 +130,10 @@ async def _knows_secrets(services: Services, job: StoredJob, actor: str) -> bool
     """
     if access_of(actor).permits(Need("admin:cluster"), actor):
         return True
+    kind = "key" if actor.startswith(KEY_NAME_PREFIX) else "user"
+    account = services.context.view.resource(key_of(kind, "", actor.removeprefix(KEY_NAME_PREFIX)))
+    if account and account.created_us > job.created_at:
+        return False  # it only has the name of the job's author
     await catch_up(services)
     versions = await run_in_threadpool(services.queries.versions, job.id)
     return [version["created_by"] for version in versions] == [actor] * job.version

@@ -194,6 +194,20 @@ def test_only_the_user_who_supplied_a_secret_moves_it_to_another_server(teams):
     teams.call("olga", upgrade, 400, values={"grafana_url": URL})
 
 
+def test_a_new_key_with_the_name_of_an_author_cannot_move_their_secret(teams):
+    key = {"name": "installer", "roles": ["operator"], "namespaces": ["shop"]}
+    teams.keys["installer"] = teams.call("ann", "POST keys", **key)["secret"]
+    values = {"grafana_url": URL, "token": "the first token", "text": "start"}
+    install = "POST templates/monitoring/grafana-annotation/install"
+    job = teams.call("installer", install, name="annotate", values=values, **SHOP)
+    upgrade = f"POST jobs/{job['id']}/template/upgrade"
+    teams.call("installer", upgrade, values={"grafana_url": "http://127.0.0.2:9"})
+    teams.call("ann", "DELETE keys/installer")
+    teams.keys["installer"] = teams.call("ann", "POST keys", **key)["secret"]
+    teams.call("installer", upgrade, 400, values={"grafana_url": URL})
+    teams.call("ann", "DELETE keys/installer")
+
+
 def test_an_administrator_manages_members_and_keys(teams):
     teams.call("ann", "PATCH teams/shop", members={"new": "developer"})
     teams.run("ann", "access key create deploy -r operator -n shop")
