@@ -15,6 +15,8 @@ class UsedLocation(Record, frozen=True, kw_only=True):
     writers: tuple[str, ...] = ()
     mount_point: str = ""
     """Empty on the disks of the system and of the data directory."""
+    has_own_mount: bool = False
+    """Whether it is mounted apart from those two, even if that is a bind mount of their disks."""
 
 
 class BackupProgress(Record, frozen=True, kw_only=True):

@@ -21,13 +21,17 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def share(tmp_path):
-    return tmp_path / "mnt" / "share"
+    return tmp_path / "my mounts" / "share"
 
 
-def unmount(share, away):
-    """Take a directory away as unmounting does, which leaves its parent unchanged."""
-    share.rename(away)
-    os.utime(share.parent, (0, 0))
+@pytest.fixture
+def mounted(tmp_path, share, monkeypatch):
+    """A list of mounts in which the share is a bind mount. Request it before the node."""
+    mounts = tmp_path / "mounts"
+    monkeypatch.setattr("app.features.backups.used_location.MOUNTS", mounts)
+    escaped = str(share).replace(" ", r"\040")
+    mounts.write_text(f"/dev/vda {escaped} ext4 rw 0 0\n")
+    return mounts
 
 
 @pytest.fixture
@@ -50,12 +54,12 @@ async def check_recovery(node, share):
     return status
 
 
-async def test_a_backup_fails_until_its_share_is_mounted_again(node, share, tmp_path):
+async def test_a_backup_fails_until_its_share_is_mounted_again(mounted, node, share, tmp_path):
     before = await node.look()
-    unmount(share, tmp_path / "away")
+    share.rename(tmp_path / "away")
+    mounted.unlink()
     assert (await node.look())["state"] == "failing"
     share.mkdir()
-    os.utime(share, (0, 0))  # the mount point is older than the backup
     edit = {"name": "night", "place": str(share), "keep": "7d"}
     assert (await node.client.put("/api/v1/backups/night", json=edit)).is_success
     restarted = BackupHarness(node.door, node.client, tmp_path / "restarted")
@@ -80,8 +84,17 @@ async def test_a_local_directory_that_was_deleted_is_created_again(node, share, 
     await check_recovery(node, share)
 
 
-async def test_a_share_that_is_gone_is_replaced_after_a_take_over(node, share, tmp_path):
-    unmount(share, tmp_path / "away")
+async def test_an_older_empty_directory_can_take_the_place_of_the_backup(node, share, tmp_path):
+    (tmp_path / "next").mkdir()
+    os.utime(tmp_path / "next", (0, 0))
+    share.rename(tmp_path / "tape")
+    (tmp_path / "next").rename(share)
+    await check_recovery(node, share)
+
+
+async def test_a_share_that_is_gone_is_replaced_after_a_take_over(mounted, node, share, tmp_path):
+    share.rename(tmp_path / "away")
+    mounted.unlink()
     assert (await node.look())["error"].endswith("take-over night")
     assert (await node.client.post("/api/v1/backups/night/-/take-over", json={})).is_success
     await check_recovery(node, share)
