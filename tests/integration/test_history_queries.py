@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
+from engine.core.ids import execution_id
 from engine.history.queries.history import Queries
 from engine.history.store import History
 from engine.history.write_queue import GROUP_ROWS_MAX
@@ -113,6 +115,43 @@ def test_executions_are_filtered_and_counted(filled: Queries) -> None:
     assert filled.executions(status=["success", "failed"], namespace="shop")[2] == 1
     assert ids(filled.executions(since_us=NOON + 10 * SECOND)[0]) == ["exe_12_0", "exe_skip"]
     assert filled.executions(status="running") == ([], None, 0)
+
+
+@pytest.mark.parametrize("keys", [1, 4, 5_000])
+def test_a_search_is_paged_and_counted_when_runs_end_at_the_same_time(
+    history: History, monkeypatch: pytest.MonkeyPatch, keys: int
+) -> None:
+    monkeypatch.setattr("engine.history.queries.history.SEARCH_KEYS", keys)
+    for index, second in enumerate((5, 9, 5, 1, 5), 1):
+        at = NOON + second * SECOND
+        failure = ended(index, 1, at=at, outcome=AttemptOutcome.FAILED, status=Status.FAILED)
+        add(history, index, (*ended(index, at=at), *failure))
+    queries = Queries(history)
+    failures = queries.executions(status="failed")[0]
+    assert ids(failures) == ["exe_2_1", "exe_5_1", "exe_3_1", "exe_1_1", "exe_4_1"]
+    search = partial(queries.executions, words=["antwort", "backup"])
+    for limit in range(1, 7):
+        first, cursor, total = search(limit=limit)
+        assert (first, total, bool(cursor)) == (failures[:limit], 5, limit < 5)
+        assert search(offset=limit) == (failures[limit:], None, 5)
+        assert search(limit=limit, sort="attempts") == (first, None, 5)
+        if cursor:
+            assert search(cursor=cursor) == (failures[limit:], None, 5)
+    assert ids(queries.executions(words=["e_3_"])[0]) == ["exe_3_1", "exe_3_0"]
+    assert queries.executions(words=["ok"]) == ([], None, 0)  # the output of the successful runs
+
+
+def test_a_search_for_an_id_finds_the_run_and_those_that_mention_it(history: History) -> None:
+    wanted = execution_id("job_1", 1, NOON)
+    own, mentioning, other = (ended(1, position)[1] for position in range(3))
+    own = structs.replace(own, execution=structs.replace(own.execution, id=wanted))
+    add(history, 1, (own, structs.replace(mentioning, reason=f"replaced by {wanted}"), other))
+    queries = Queries(history)
+    for word in (wanted, wanted[:-1], wanted[4:]):
+        found, _, total = queries.executions(words=[word, "backup"])
+        assert (ids(found), total) == (["exe_1_1", wanted], 2)
+    assert queries.executions(words=[wanted], namespace="other") == ([], None, 0)
+    assert queries.executions(words=[execution_id("job_2", 1, NOON)]) == ([], None, 0)
 
 
 @pytest.mark.parametrize("cursor", ["x", "1", "1:2", "1:2:3:4", "1:2:'", f"1:{1 << 70}:0"])

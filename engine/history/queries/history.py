@@ -53,6 +53,8 @@ ATTENTION_MAX: Final = 8
 TIMELINE_JOBS: Final = 14
 TIMELINE_BARS: Final = 200
 SERIES_MAX: Final = 200
+SEARCH_KEYS: Final = 5_000
+"""How many matches a search fetches. DuckDB buffers about as many before it can end a scan."""
 CLOCK_SKEW_MAX_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
 _COLUMNS: Final = expand(
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
@@ -74,14 +76,21 @@ _SORT_COLUMNS: Final = {
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
-_SEARCHED: Final = ("job_name", "reason", "error", "cause_line", FAILED_OUTPUT_SQL)
-"""The texts that a search covers, besides the ID. DuckDB scans each distinct text once."""
+_HAS_WORD: Final = (
+    "contains(lower(job_name), ?) OR contains(lower(reason), ?) OR contains(lower(error), ?) "
+    "OR contains(lower(cause_line), ?) "
+    f"OR if(status IN ('failed', 'unknown'), contains(lower({FAILED_OUTPUT_SQL}), ?), false)"
+)
+"""Searches a run's texts. DuckDB scans each distinct text once, and `if` skips most outputs."""
 _IS_STEP: Final = "trigger = 'workflow' AND contains(job_id, '.')"
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
+_WHOLE_ID: Final = re.compile(r"exe_[0-9a-f]{20}")
 _BEFORE: Final = (
     "completed_at <= make_timestamp(?) "
     "AND (completed_at, raft_index, raft_pos) < (make_timestamp(?), ?, ?)"
 )
+_Key = tuple[Instant, int, int]
+"""When a run ended, and the index and position of its row in the log."""
 
 
 class Queries:
@@ -156,24 +165,26 @@ class Queries:
             conditions.append("completed_at < make_timestamp(?)")
             values.append(until_us)
         for word in words:
-            texts = [*_SEARCHED, "id"] if _IN_IDS.fullmatch(word) else _SEARCHED
-            conditions.append(f"({' OR '.join(f'contains(lower({text}), ?)' for text in texts)})")
-            values += [word] * len(texts)
+            has_word = f"{_HAS_WORD} OR {self._id_contains(word)}"
+            conditions.append(f"({has_word})")
+            values += [word] * has_word.count("?")
         condition = " AND ".join(conditions)
         page, page_values = condition + ("" if with_steps else f" AND NOT ({_IS_STEP})"), [*values]
         if cursor:
             page += f" AND {_BEFORE}"
             page_values += _parse_cursor(cursor)
         with self._history.cursor() as db:
-            total = _count(db, condition, values)
-            if not with_steps:  # counting the few steps is much quicker than counting the others
-                total -= _count(db, f"{condition} AND {_IS_STEP}", values)
-            if sort:  # sorting whole rows is four times slower than finding their positions first
-                page, page_values, offset = (
-                    _sorted_page(db, page, values, sort, limit, offset),
-                    [],
-                    0,
-                )
+            keys = None  # sorting or searching whole rows is four times slower than finding keys
+            if words and not (sort or cursor or offset):
+                keys, total = _search(db, page, values, limit + 1)
+            else:
+                total = _count(db, condition, values)
+                if not with_steps:  # counting the few steps is much quicker than the others
+                    total -= _count(db, f"{condition} AND {_IS_STEP}", values)
+                if sort or words:
+                    keys = _page_keys(db, page, page_values, sort, limit + 1, offset)
+            if keys is not None:
+                page, page_values, offset = _has_key(keys), [], 0
             rows = db.execute(
                 f"SELECT {_COLUMNS} FROM executions WHERE {page} "  # noqa: S608  # values are bound
                 f"ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
@@ -184,6 +195,16 @@ class Queries:
             documents = _documents(db, rows)
         following = _cursor(rows[-1]) if has_more and rows and not sort else None
         return documents, following, total
+
+    def _id_contains(self, word: str) -> str:
+        """Return a condition for the runs whose ID has a word. Reading all IDs is expensive."""
+        if not _WHOLE_ID.fullmatch(word):
+            return "contains(id, ?)" if _IN_IDS.fullmatch(word) else "false"
+        is_run, keys = "raft_index = ? AND raft_pos = ? AND id = ?", []
+        with self._history.cursor() as db:
+            for position in run_positions(db, word):
+                keys += _page_keys(db, is_run, [*position, word], None, 1, 0)
+        return _has_key(keys)
 
     def execution(self, execution_id: ExecutionId) -> Document | None:
         """Return one finished run with its `attempts_detail`, or None."""
@@ -580,20 +601,35 @@ def _count(db: duckdb.DuckDBPyConnection, condition: str, values: list[Any]) -> 
     return int(db.execute(query, values).fetchall()[0][0])
 
 
-def _sorted_page(
-    db: duckdb.DuckDBPyConnection, condition: str, values: list[Any], sort: str, *page: int
-) -> str:
-    """Return a condition that selects the runs of a page, given as its limit and offset."""
-    positions = db.execute(
-        f"SELECT raft_index, raft_pos FROM executions WHERE {condition} "  # noqa: S608  # values are bound
-        f"ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
+def _search(
+    db: duckdb.DuckDBPyConnection, condition: str, values: list[Any], limit: int
+) -> tuple[list[_Key], int]:
+    """Return the keys of the newest matches and the number of all, reading most rows only once."""
+    most = max(limit, SEARCH_KEYS)
+    keys = _page_keys(db, condition, values, None, most, 0)
+    if len(keys) < most:
+        return keys[:limit], len(keys)
+    oldest_us = keys[-1][0]
+    earlier = _count(db, f"{condition} AND completed_at <= make_timestamp(?)", [*values, oldest_us])
+    return keys[:limit], earlier + sum(completed_us > oldest_us for completed_us, _, _ in keys)
+
+
+def _page_keys(
+    db: duckdb.DuckDBPyConnection, condition: str, values: list[Any], sort: str | None, *page: int
+) -> list[_Key]:
+    """Return the keys of the runs of a page, given as its limit and offset."""
+    return db.execute(
+        "SELECT epoch_us(completed_at), raft_index, raft_pos "  # noqa: S608  # values are bound
+        f"FROM executions WHERE {condition} ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
         [*values, *page],
     ).fetchall()
-    indexes = ", ".join(str(index) for index, _ in positions)
-    pairs = ", ".join(map(str, positions))
-    return (
-        f"raft_index IN ({indexes}) AND (raft_index, raft_pos) IN ({pairs})" if pairs else "false"
-    )
+
+
+def _has_key(keys: list[_Key]) -> str:
+    """Return a condition that selects runs by key. The end times let DuckDB skip row groups."""
+    ends = ", ".join(f"make_timestamp({key[0]})" for key in keys)
+    pairs = ", ".join(str(key[1:]) for key in keys)
+    return f"completed_at IN ({ends}) AND (raft_index, raft_pos) IN ({pairs})" if keys else "false"
 
 
 def _order(sort: str | None) -> str:
