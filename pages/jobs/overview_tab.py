@@ -63,7 +63,8 @@ def overview_tab(console: Console, job: types.Job) -> None:
     if console.may("execution:read", job["namespace"]):
         notices_card(console, job)
     events = {"q": job["name"], "namespace": job["namespace"]}
-    live("job_summary", partial(_summary, console, job, can_run=not missing), events=events)
+    runs: list[types.Execution] = []
+    live("job_summary", partial(_summary, console, job, runs, can_run=not missing), events=events)
     metrics = st.container()
     left, right = st.columns([2, 1])
     with left:
@@ -76,17 +77,20 @@ def overview_tab(console: Console, job: types.Job) -> None:
         else:
             started_by(console, job)
             new_trigger_button(console, job)
-    if console.may("execution:read", job["namespace"]):
+    if starts := [run["started_at"] for run in runs if run["started_at"]]:
         with metrics:  # last, and not after every run, because each chart queries the history
-            page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
-            if starts := [run["started_at"] for run in page["executions"] if run["started_at"]]:
-                first = datetime.fromisoformat(min(starts))
-                recent = TimeRange(first, _now(), is_live=True, zone=console.zone_of(job))
-                metric_charts(console, job, recent)
+            first = datetime.fromisoformat(min(starts))
+            recent = TimeRange(first, _now(), is_live=True, zone=console.zone_of(job))
+            metric_charts(console, job, recent)
 
 
-def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
-    """Show the cards that change with each run. Those that query the history are drawn last."""
+def _summary(
+    console: Console, job: types.Job, runs: list[types.Execution], *, can_run: bool
+) -> None:
+    """Show the cards that change with each run. Those that query the history are drawn last.
+
+    The recent runs are left in `runs`, because each request for them counts all of the job's runs.
+    """
     left, right = st.columns([2, 1])
     with left:
         backup = st.container()
@@ -97,10 +101,11 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
     with left:
         if console.may("execution:read", job["namespace"]):
             page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
+            runs[:] = page["executions"]
             _last_error(console, job, page)
-            _recent_runs(console, job, page["executions"])
+            _recent_runs(console, job, runs)
             _figures(console, job)
-            if page["executions"] and (copies := read_copies(console.client, job["id"])):
+            if runs and (copies := read_copies(console.client, job["id"])):
                 with backup:
                     _last_copy(console, copies, console.zone_of(job))
 

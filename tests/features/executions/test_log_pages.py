@@ -158,6 +158,13 @@ def test_successful_run_shows_its_warnings_and_numbers(node: PageNode) -> None:
     assert "1 warning" in runs.texts("Status")[1]
 
 
+def test_job_page_charts_the_metrics_of_its_recent_runs(node: PageNode) -> None:
+    job = command(node, "charted")
+    assert not node.pages.open("jobs.job", id=job["id"]).get("plotly_chart")
+    logged_run(node, job, "done\n", metrics={"rows": 12.0})
+    assert "Metrics" in texts(node.pages.open("jobs.job", id=job["id"]))
+
+
 def test_logs_of_a_job_are_searched_in_steps(node: PageNode) -> None:
     job = command(node, "searched")
     oldest = failed_run(node, job)
