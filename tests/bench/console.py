@@ -12,6 +12,7 @@ from __future__ import annotations
 import tempfile
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from statistics import median
 from typing import Any, Final
@@ -85,7 +86,8 @@ def create_jobs(node: Node, url: str) -> list[dict[str, Any]]:
         )
         for number in range(JOBS)
     ]
-    ids = node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})["ids"]
+    key = {"Idempotency-Key": "console"}  # gives the jobs the same IDs on every new node
+    ids = node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents}, headers=key)["ids"]
     return [{**document, "id": job_id} for document, job_id in zip(documents, ids, strict=True)]
 
 
@@ -95,16 +97,24 @@ def page_paths(names: dict[str, str]) -> list[str]:
     return [f"{page}?{PARAMETERS.get(page, '').format(**names)}".rstrip("?") for page in pages]
 
 
-def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
-    label = f"{JOBS:,} jobs, {ROWS / 1e6:.0f} million runs"
+@contextmanager
+def open_console(url: str) -> Iterator[Page]:
+    """Open a console in a new browser."""
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright, "--js-flags=")  # with the usual optimizations
         page = browser.new_page(viewport={"width": 1440, "height": 1000})
         page.set_default_timeout(120_000)
         page.goto(f"{url}/conflicts")
         idle(page)
+        yield page
+        browser.close()
+
+
+def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
+    label = f"{JOBS:,} jobs, {ROWS / 1e6:.0f} million runs"
+    with open_console(url) as page:
         for path in paths:
-            visits = [_visit(page, url, path) for _ in range(VISITS)]
+            visits = [time_visit(page, url, path) for _ in range(VISITS)]
             first, whole = (median(times) for times in zip(*visits, strict=True))
             yield Row(
                 f"{label}: {path.partition('?')[0]}, first content (first visit) / whole",
@@ -115,10 +125,10 @@ def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
         page.wait_for_selector(".st-key-attention .frame")
         took_ms = (time.perf_counter() - begun) * 1000
         yield Row(f"{label}: reloading the console, first content", f"{took_ms:,.0f} ms")
-        browser.close()
 
 
-def _visit(page: Page, url: str, path: str) -> tuple[float, float]:
+def time_visit(page: Page, url: str, path: str) -> tuple[float, float]:
+    """Return the milliseconds until a page has its first content, and until it is whole."""
     page.evaluate(GO_TO, f"{url}/conflicts")
     page.wait_for_selector(".st-key-head_Conflicts")
     idle(page)

@@ -36,7 +36,7 @@ FROM (
 
 _EXECUTION: Final = """
 SELECT {entry}::BIGINT AS raft_index, number::INTEGER AS raft_pos,
-    ended AS recorded_at, 'exe_' || lpad(to_hex(number), 20, '0') AS id,
+    ended AS recorded_at, 'exe_' || left(md5(number::VARCHAR), 20) AS id,
     job_id, job_name, namespace, 1::INTEGER AS job_version,
     if(bad, 'failed', 'success') AS status, if(bad, 'attempts exhausted', '') AS reason,
     'schedule' AS trigger, scheduled AS scheduled_time, NULL::TIMESTAMP AS scheduled_until,
@@ -113,11 +113,13 @@ def _write(db: duckdb.DuckDBPyConnection, export_dir: Path, table: Table, source
     days = db.execute(
         f"SELECT DISTINCT recorded_at::DATE FROM {name} WHERE raft_index = {ENTRY} ORDER BY 1"
     ).fetchall()
+    stored = db.sql(f"FROM {name}").columns  # an earlier release has fewer
+    columns = ", ".join(column for column in table.names if column in stored)
     for (day,) in days:
         path = segment_path(export_dir, table.name, str(day), ENTRY, ENTRY)
         path.parent.mkdir(parents=True, exist_ok=True)
         chosen = (
-            f"SELECT {', '.join(table.names)} FROM {name} WHERE raft_index = {ENTRY} "
+            f"SELECT {columns} FROM {name} WHERE raft_index = {ENTRY} "
             f"AND recorded_at >= DATE '{day}' AND recorded_at < DATE '{day}' + 1"
         )
         db.execute(f"COPY ({chosen}) TO '{path}' (FORMAT parquet, COMPRESSION zstd)")

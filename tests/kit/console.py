@@ -70,19 +70,19 @@ class Console:
 
 
 @contextmanager
-def console_of(node: Node, folder: Path) -> Iterator[Console]:
+def console_of(node: Node, folder: Path, source: Path = ROOT) -> Iterator[Console]:
     """Run a console for a node, with its log in `folder`."""
     (port,) = free_ports(1)
     url = f"http://127.0.0.1:{port}"
     arguments = ["run", "app", "--server.port", str(port)]
     log_file = folder / "console.log"
     with log_file.open("wb") as log:
-        if Console.forks:
+        if Console.forks and source == ROOT:
             process = Console.forks.start("streamlit", arguments, log, CHRONOS_URL=node.url)
         else:
             command = [sys.executable, "-m", "streamlit", *arguments]
             environment = os.environ | {"CHRONOS_URL": node.url}
-            process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=log, stderr=log)
+            process = subprocess.Popen(command, cwd=source, env=environment, stdout=log, stderr=log)
 
     def up() -> bool:
         try:

@@ -28,18 +28,19 @@ class WorkerProcess:
         for node in nodes:
             self._arguments += ["--node", node.url]
         self._process: Any = None
+        self.source = ROOT
 
     def start(self, *flags: str, **environment: str) -> WorkerProcess:
         self._folder.mkdir(parents=True, exist_ok=True)
         with (self._folder / "worker.log").open("ab") as log:
-            if Node.forks:
+            if Node.forks and self.source == ROOT:
                 self._process = Node.forks.start(
                     self._module, [*self._arguments, *flags], log, **environment
                 )
             else:
                 command = [sys.executable, "-m", self._module, *self._arguments, *flags]
                 self._process = subprocess.Popen(
-                    command, cwd=ROOT, stdout=log, stderr=log, env=os.environ | environment
+                    command, cwd=self.source, stdout=log, stderr=log, env=os.environ | environment
                 )
         return self
 

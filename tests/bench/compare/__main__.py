@@ -27,6 +27,7 @@ from tests.bench.compare.workloads import (
     recurring,
     restart,
     start,
+    worker_commands,
 )
 from tests.kit.cluster import ROOT
 
@@ -45,6 +46,13 @@ class Workload:
     """The default duration, for a workload that has one."""
 
 
+def _large_history(candidate: Candidate) -> Round:
+    # Imported late, because its libraries would lower the nodes' PSS in the other workloads.
+    from tests.bench.compare.large_history import large_history
+
+    return large_history(candidate)
+
+
 WORKLOADS = {
     "https": Workload(
         "5,000 HTTPS jobs due at once, HTTP/2, one node",
@@ -59,6 +67,10 @@ WORKLOADS = {
         partial(burst, jobs=5_000, nodes=1, protocol="https", hosts=100),
     ),
     "commands": Workload("200 shell commands due at once, one node", partial(commands, jobs=200)),
+    "worker": Workload(
+        "200 shell commands with output due at once, one node and one worker",
+        partial(worker_commands, jobs=200),
+    ),
     "small": Workload(
         "60 jobs, one run a second, one node",
         partial(recurring, jobs=60, nodes=1, period_s=60, warm_up_s=13),
@@ -82,6 +94,12 @@ WORKLOADS = {
     "restart": Workload(
         "One node with 1,000,000 jobs",
         partial(restart, jobs=1_000_000),
+        has_baseline=False,
+        is_default=False,
+    ),
+    "history": Workload(
+        "Pages and searches, one node with 10,000 jobs and ten million runs",
+        _large_history,
         has_baseline=False,
         is_default=False,
     ),

@@ -25,11 +25,12 @@ HISTORY_POLL_S = 0.25
 
 
 class Job(NamedTuple):
-    """A job that posts to `url`, or one that runs `command`."""
+    """A job that posts to `url`, or one that runs `command`, on a worker if it has a `pool`."""
 
     schedule: str
     url: str = ""
     command: str = ""
+    pool: str = ""
 
     @property
     def body(self) -> str:
@@ -157,7 +158,8 @@ def _successful_runs(node: Node) -> int:
 def _document(number: int, job: Job) -> Document:
     document = {"name": f"j{number}", "schedule": job.schedule, "enabled": True}
     if job.command:
-        return document | {"dispatch": {"type": "command", "command": {"run": job.command}}}
+        command = {"run": job.command, "labels": {"pool": job.pool} if job.pool else {}}
+        return document | {"dispatch": {"type": "command", "command": command}}
     webhook = {"url": job.url, "method": "POST", "body": job.body}
     return document | {"webhook": webhook, "concurrency": "allow"}
 

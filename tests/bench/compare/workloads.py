@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Collection, Hashable
+from datetime import datetime
 from functools import cache
 from pathlib import Path
 from statistics import quantiles
@@ -16,6 +17,7 @@ from typing import NamedTuple
 from tests.bench.compare.build import scratch_folder
 from tests.bench.compare.candidates import (
     Candidate,
+    Chronos,
     Job,
     Scheduler,
     running_scheduler,
@@ -27,12 +29,14 @@ from tests.bench.compare.processes import cpu_seconds, kill_trees, memory_mib, p
 from tests.bench.compare.target import running_target
 from tests.bench.load import add, wait_until_idle
 from tests.kit.cluster import Cluster, Node, wait_for
+from tests.kit.workers import WorkerProcess
 
 PLANNING_S = 1.5
 """How long before the due time the measurement starts, because a node plans runs ahead."""
 DELIVERY_TIMEOUT_S = 120.0
 DUPLICATE_WAIT_S = 0.3
 SETTLE_S = 2.0
+OUTPUT_LINES = 100
 FIRST_GUESS_JOBS_PER_S = 2_500
 
 _storing_s: dict[tuple[Candidate, int], float] = {}
@@ -119,7 +123,11 @@ def commands(candidate: Candidate, jobs: int) -> Round:
             due, figures = _run_as_jobs(candidate, scripts, log)
         else:
             due, figures = _run_in_loop(scripts, log), {}
-        starts = [line.split() for line in log.read_text().splitlines()]
+        return _checked_starts(figures, jobs, log, due)
+
+
+def _checked_starts(figures: dict[str, float], jobs: int, log: Path, due: float) -> Round:
+    starts = [line.split() for line in log.read_text().splitlines()]
     last_s = max(float(at) for _, at in starts) - due
     return _checked({"last start after, s": last_s} | figures, jobs, [job for job, _ in starts])
 
@@ -153,6 +161,57 @@ def _run_in_loop(scripts: list[str], log: Path) -> float:
             shell.kill()
             shell.wait()
     return begun
+
+
+def worker_commands(candidate: Candidate, jobs: int) -> Round:
+    """Start shell commands in the same second. Each notes the time, prints lines and exits."""
+    with scratch_folder() as folder:
+        log = Path(folder, "starts")
+        log.touch()
+        scripts = [f"date '+{n} %s.%N' >> '{log}'; seq {OUTPUT_LINES}" for n in range(jobs)]
+        if candidate.source:
+            due, finished = _run_on_worker(candidate, scripts, log)
+        else:
+            due, finished = _run_in_loop_with_output(scripts, log.parent)
+        return _checked_starts({"last exit after, s": finished - due}, jobs, log, due)
+
+
+def _run_on_worker(candidate: Candidate, scripts: list[str], log: Path) -> tuple[float, float]:
+    """Return the due time, and when the last run ended."""
+    count = len(scripts)
+    with running_scheduler(candidate, 1, {}) as chronos:
+        assert isinstance(chronos, Chronos)
+        (node,) = chronos.cluster.nodes
+        worker = WorkerProcess(log.parent, "w1", node, pool="bench")
+        worker.source = node.source
+        worker.start("--concurrency", str(count))
+        try:
+            wait_for(lambda: node.request("GET", "/api/v1/workers")["workers"], what="the worker")
+            due = _store_due_at_once(
+                candidate,
+                chronos,
+                count,
+                lambda schedule, n: Job(schedule, command=scripts[n], pool="bench"),
+            )
+            _wait_for_deliveries(lambda: log.read_text().count("\n"), count, due)
+            chronos.wait_until_recorded(count)
+        finally:
+            worker.stop()
+        runs = node.executions()
+    assert all(len(run["response"].split()) == OUTPUT_LINES for run in runs), "output was lost"
+    return due, max(datetime.fromisoformat(run["completed_at"]).timestamp() for run in runs)
+
+
+def _run_in_loop_with_output(scripts: list[str], folder: Path) -> tuple[float, float]:
+    """Spawn shells that write to a file each. Return when they began and ended."""
+    begun = time.time()
+    shells = []
+    for number, script in enumerate(scripts):
+        with (folder / f"{number}.log").open("wb") as output:
+            shells.append(subprocess.Popen(["/bin/sh", "-c", script], stdout=output, stderr=output))
+    for shell in shells:
+        shell.wait()
+    return begun, time.time()
 
 
 def start(candidate: Candidate) -> Round:
