@@ -8,7 +8,6 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Collection, Hashable
-from datetime import datetime
 from functools import cache
 from pathlib import Path
 from statistics import quantiles
@@ -173,11 +172,11 @@ def worker_commands(candidate: Candidate, jobs: int) -> Round:
             due, finished = _run_on_worker(candidate, scripts, log)
         else:
             due, finished = _run_in_loop_with_output(scripts, log.parent)
-        return _checked_starts({"last exit after, s": finished - due}, jobs, log, due)
+        return _checked_starts({"all recorded after, s": finished - due}, jobs, log, due)
 
 
 def _run_on_worker(candidate: Candidate, scripts: list[str], log: Path) -> tuple[float, float]:
-    """Return the due time, and when the last run ended."""
+    """Return the due time, and when the history had all runs."""
     count = len(scripts)
     with running_scheduler(candidate, 1, {}) as chronos:
         assert isinstance(chronos, Chronos)
@@ -195,11 +194,12 @@ def _run_on_worker(candidate: Candidate, scripts: list[str], log: Path) -> tuple
             )
             _wait_for_deliveries(lambda: log.read_text().count("\n"), count, due)
             chronos.wait_until_recorded(count)
+            recorded = time.time()
         finally:
             worker.stop()
         runs = node.executions()
     assert all(len(run["response"].split()) == OUTPUT_LINES for run in runs), "output was lost"
-    return due, max(datetime.fromisoformat(run["completed_at"]).timestamp() for run in runs)
+    return due, recorded
 
 
 def _run_in_loop_with_output(scripts: list[str], folder: Path) -> tuple[float, float]:
