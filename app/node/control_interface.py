@@ -1,4 +1,4 @@
-"""What routes and features can ask of their node. `control.py` implements it."""
+"""The operations that a node offers to routes and features. `control.py` implements it."""
 
 from __future__ import annotations
 

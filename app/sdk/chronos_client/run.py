@@ -68,7 +68,7 @@ class Outcome(NamedTuple):
 
 
 class _Reporter(Protocol):
-    """What a run needs of `reports.Reports`, which sends its log and result to Chronos."""
+    """The interface of `reports.Reports`, which sends a run's log and result to Chronos."""
 
     def follow(self, run: Run) -> None: ...
 
