@@ -71,6 +71,18 @@ def test_a_sql_query_sees_a_deferred_run(history):
         sandbox.stop()
 
 
+def test_a_request_that_arrives_as_the_exporter_wakes_is_not_lost(history):
+    wake = history._exporter._wake
+
+    def time_out_before_a_request(_seconds):
+        del wake.wait
+        wake.set()
+        return False
+
+    wake.wait = time_out_before_a_request
+    wait_for(lambda: exported_index(history) == 1)
+
+
 def test_a_stop_writes_and_exports_a_deferred_run(history):
     history.stop()
     assert exported_index(history) == 1

@@ -216,7 +216,8 @@ class Exporter:
         while not last:
             pause = pause_s(self._clock.now_us(), self._interval_s)
             is_requested = self._stop.is_set() or self._wake.wait(pause)
-            self._wake.clear()
+            if is_requested:  # otherwise this could erase a request that has just arrived
+                self._wake.clear()
             last = self._stop.is_set()
             if is_requested or last or not self._may_defer():
                 self.run_once()
