@@ -14,7 +14,7 @@ from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
-from engine.guard.caller import access_of
+from engine.guard.caller import access_of, person_behind
 from engine.model.machine import Machine
 from engine.model.targets.command import Command
 from engine.model.validation.checked import problem_of
@@ -85,6 +85,13 @@ class WorkerWrites:
         except Refused as error:
             if [problem.field for problem in error.problems] != ["name"]:
                 raise
+            holder = self._view.worker(name)
+            if holder and not (
+                holder.is_silent(self._view.now_us) or person_behind(self._view.resource, holder.by)
+            ):
+                # Without a field in the error, the worker keeps trying until the name is free.
+                message = f"waiting for the former worker {name}, whose key was deleted, to stop"
+                raise Refused(error.code, message) from error
             # Workers print only the message, and the state machine's messages are a stored format.
             remedy = f"once it has stopped, run `chronosctl cluster worker release {name}`"
             message = f"{error.message}; choose another name, or {remedy}"

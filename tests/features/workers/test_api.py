@@ -14,7 +14,7 @@ from engine.core.clock import SystemClock
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.worker_registry import SILENCE_US
-from tests.kit.access import config_with_auth, issue_key
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, scratch_door
 
@@ -224,6 +224,19 @@ async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
             await client.post(f"/api/v1/workers/{name}/report", json={}, headers=blue)
         await asyncio.to_thread(wait_for, lambda: view.worker("w2").heard_us > before[1])
         assert view.worker("w1").heard_us == before[0]
+
+
+async def test_a_worker_waits_for_the_name_of_one_whose_key_was_deleted(tmp_path: Path) -> None:
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        old, new = [await issue_key(client, name, ["worker"]) for name in ("old", "new")]
+        await join(client, headers=old)
+        assert (await join(client, headers=new)).json()["error"]["details"][0]["field"] == "name"
+        assert (await client.delete("/api/v1/keys/old", headers=bearer(ADMIN))).is_success
+        error = (await join(client, headers=new)).json()["error"]
+        assert (error["code"], error["details"]) == ("CONFLICT", [])
+        now_us = door.store.log_time.now_us
+        door.store.log_time.now_us = lambda: now_us() + SILENCE_US + 1_000_000
+        assert (await join(client, headers=new)).is_success
 
 
 async def test_runs_without_a_matching_worker_are_reported(
