@@ -291,7 +291,7 @@ class RepairPlanner:
             if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
                 return LeftOut(work, "open", f"the manual run {run.id} may be doing this work")
         if manual := self._manual_run(candidate):
-            reason = f"the manual run {manual} had its values; if it did this, mark it as done"
+            reason = f"the manual run {manual} had its inputs; if that was enough, mark it as done"
             return LeftOut(work, "needs_force", reason)
         if work.key in self._redundant:
             return LeftOut(work, "needs_force", "another run has the inputs of this manual start")

@@ -122,6 +122,11 @@ def test_pruning_asks_first_and_stays_in_the_namespaces_of_the_documents(run, tm
     assert sorted(ok(run, "job", "list", "-o", "name").split()) == ["default/new", "other/kept"]
 
 
+def test_a_full_document_says_that_its_command_is_disabled(run):
+    full = "name: x\nschedule: '@daily'\ndispatch: {type: command, command: {run: date}}"
+    assert "the job is disabled" in run("apply", "-f", "-", stdin=full).stderr
+
+
 def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
     short = "name: x\nschedule: '@daily'\nurl: http://127.0.0.1:1/\ntimeout: 5m\n"
     ok(run, "apply", "-f", "-", stdin=f"{short}enabled: false")
