@@ -18,7 +18,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.middleware.timeouts import TimeoutMiddleware
-from app.api.problems import install_handlers
+from app.api.problems import Refusal, install_handlers
 from tests.kit.cluster import free_ports, wait_for
 
 CHUNK = b"x" * (1 << 20)
@@ -71,6 +71,31 @@ def test_an_incomplete_body_gets_408_and_the_next_client_is_served(port: int) ->
     assert response.startswith(b"HTTP/1.1 408")
     assert b'"field":"body"' in response
     assert httpx.post(f"http://127.0.0.1:{port}/", content=b"whole").text == "5"
+
+
+@pytest.mark.parametrize(("client_s", "node_s", "parts"), [(0, 100, 5), (12, 0, 2)])
+async def test_only_the_clients_time_counts_for_a_body(monkeypatch, client_s, node_s, parts):
+    loop, received = asyncio.get_running_loop(), []
+
+    async def spend(seconds):
+        later = loop.time() + seconds
+        monkeypatch.setattr(loop, "time", lambda: later)
+        for _ in range(3):  # an expired timer needs a turn of the loop
+            await asyncio.sleep(0)
+
+    async def receive():
+        await spend(client_s)
+        return {"more_body": True}
+
+    async def read_body(_scope, receive, _send):
+        for _ in range(5):
+            received.append(await receive())
+            await spend(node_s)
+
+    app = TimeoutMiddleware(read_body, read_us=30_000_000, write_us=30_000_000)
+    with contextlib.suppress(Refusal):
+        await app({"type": "http"}, receive, None)
+    assert len(received) == parts
 
 
 def test_a_response_that_the_client_does_not_read_is_dropped(tmp_path: Path) -> None:

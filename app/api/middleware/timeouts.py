@@ -24,7 +24,7 @@ class TimeoutMiddleware:
     """Middleware that stops a stalled client from holding a connection forever.
 
     Args:
-        read_us: the time allowed from the end of the request headers to the end of the body.
+        read_us: the total time that the node waits for the parts of a body.
         write_us: the time allowed for the client to read each chunk of the response.
     """
 
@@ -38,20 +38,22 @@ class TimeoutMiddleware:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        until = asyncio.get_running_loop().time() + self.read_s
+        loop, remaining_s = asyncio.get_running_loop(), self.read_s
         reading, is_client_reading, begun = True, True, False
 
         async def receive_in_time() -> Message:
-            nonlocal reading
+            nonlocal reading, remaining_s
             if not reading:  # the next message is the disconnect, which may come at any time
                 return await receive()
+            deadline = loop.time() + remaining_s
             try:
-                async with asyncio.timeout_at(until):
+                async with asyncio.timeout_at(deadline):
                     message = await receive()
             except TimeoutError:
                 reason = f"did not arrive within {self.read_s:g} s"
                 problem = Problem("body", reason, "send it faster, or in smaller requests")
                 raise Refusal("REQUEST_TIMEOUT", f"the body {reason}", [problem]) from None
+            remaining_s = deadline - loop.time()
             reading = bool(message.get("more_body"))
             return message
 
