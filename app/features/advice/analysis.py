@@ -147,7 +147,8 @@ class Analyst:
                     or latest.job_changes not in (job_changes, needed_changes)
                 )
             ):
-                previous = latest.best if latest else None
+                # An analysis that lacks most of the runs, as after an import, would mislead.
+                previous = latest.best if latest and runs <= 2 * latest.runs else None
                 latest = _Round(at_us=now_us, runs=runs, job_changes=job_changes, previous=previous)
                 threading.Thread(
                     target=self._run, args=(services, latest), name="recommendations", daemon=True

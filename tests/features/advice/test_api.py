@@ -93,6 +93,18 @@ async def test_a_job_is_analyzed_alone_until_the_analysis_of_all_jobs_ends(
     assert done["job"]["schedule"] == MOVED
 
 
+async def test_an_analysis_from_before_an_import_is_not_shown_as_complete(
+    door, client, monkeypatch
+):
+    assert not (await client.get(RANKED)).json()["data"]["truncated"]
+    await client.post("/api/v1/demo?history=2d")
+    assert door.history.wait_for(door.store.index, 60)
+    with monkeypatch.context() as patch, door.context.get(analysis.Analyst)._one_at_a_time:
+        patch.setattr(analysis, "WAIT_S", 0)
+        assert (await client.get(RANKED)).json()["data"]["truncated"]
+    assert (await client.get(RANKED)).json()["data"]["analyzed"]
+
+
 async def test_a_job_whose_analysis_fails_is_named_and_affects_no_other(demo, client, monkeypatch):
     settings_of = analysis.settings_of
 
