@@ -83,7 +83,7 @@ spec:
           startupProbe:
             httpGet: {path: /live, port: http, scheme: {{ include "chronos.scheme" . | upper }}}
             periodSeconds: 2
-            failureThreshold: 300
+            failureThreshold: 10800  # six hours, because an upgrade may migrate a large history
           livenessProbe:
             httpGet: {path: /live, port: http, scheme: {{ include "chronos.scheme" . | upper }}}
             periodSeconds: 10
