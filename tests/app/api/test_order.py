@@ -11,7 +11,7 @@ import pytest
 from starlette.routing import Route
 
 from app.api.middleware.authenticate import is_open
-from app.api.middleware.limit import PEER_PATH_PREFIX, UNLIMITED, address_bucket_key
+from app.api.middleware.limit import PEER_PATH_PREFIX, UNLIMITED, WHOAMI_PATH, address_bucket_key
 from app.api.routing import GuardedRoute
 from app.config.load import load_config
 from app.features.notifications.phone_api import FILES
@@ -79,11 +79,12 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
         if is_guarded:
             assert (await ask(route, next(addresses), wrong))[0] == 401, context
         # 3. The caller rate limit, before authorization.
-        limits.caller.bucket("key:nobody").here = 0
+        key = f"{WHOAMI_PATH} key:nobody" if route.path_format == WHOAMI_PATH else "key:nobody"
+        limits.caller.bucket(key).here = 0
         status, text = await ask(route, next(addresses), nobody)
         assert (status, "this caller sent" in text) == (429, True), context
         # 4. Authorization, before the request is parsed.
-        limits.caller.bucket("key:nobody").here = 9
+        limits.caller.bucket(key).here = 9
         if is_guarded and route.needs:
             status, text = await ask(route, next(addresses), nobody)
             assert (status, route.needs in text) == (403, True), context

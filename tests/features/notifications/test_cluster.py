@@ -22,7 +22,12 @@ def test_an_outage_and_its_recovery_are_each_notified_once(tmp_path: Path) -> No
         node = nodes.followers()[0]
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
         node.request("POST", "/api/v1/channels", json={"name": "ops", "address": address})
-        once = {"retry_policy": {"max_attempts": 1}, "schedule": "@every 5s"}
+        # Runs may overlap during the failover. Skipping them would be a second problem to report.
+        once = {
+            "retry_policy": {"max_attempts": 1},
+            "schedule": "@every 5s",
+            "concurrency": "allow",
+        }
         documents = [
             job(f"j{number}", f"http://127.0.0.1:{port}/", **once) for number in range(JOBS)
         ]
