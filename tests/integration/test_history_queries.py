@@ -121,7 +121,7 @@ def test_executions_are_filtered_and_counted(filled: Queries) -> None:
 def test_a_search_is_paged_and_counted_when_runs_end_at_the_same_time(
     history: History, monkeypatch: pytest.MonkeyPatch, keys: int
 ) -> None:
-    monkeypatch.setattr("engine.history.queries.history.SEARCH_KEYS", keys)
+    monkeypatch.setattr("engine.history.queries.runs.SEARCH_KEYS", keys)
     for index, second in enumerate((5, 9, 5, 1, 5), 1):
         at = NOON + second * SECOND
         failure = ended(index, 1, at=at, outcome=AttemptOutcome.FAILED, status=Status.FAILED)

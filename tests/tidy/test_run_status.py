@@ -30,7 +30,7 @@ ALLOWED = {
     "work_lost.sql": "the released list of missed fire times has only skips",
     "app/features/assistant/questions_api.py": "collects the words that a question can quote",
     "app/features/reports/named_queries.py": "returns the number of runs with each status",
-    "engine/history/queries/history.py": "sorts and filters the stored rows",
+    "engine/history/queries/runs.py": "sorts and filters the stored rows",
     "engine/history/storage/stored_causes.py": "adds causes to the rows of earlier releases",
 }
 
