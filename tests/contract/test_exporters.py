@@ -10,6 +10,7 @@ from typing import Any
 import httpx
 import pytest
 
+from app.config.load import load_config
 from app.features.imports.exporters.exporter import exporters
 from app.features.imports.importers.crontab.lines import split_percent
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
@@ -117,6 +118,20 @@ async def test_a_distant_end_date_is_reported(tmp_path: Path) -> None:
         await client.post("/api/v1/jobs", json=job)
         response = await client.get("/api/v1/exports/crontab")
     assert "ends_at is not supported" in response.text
+
+
+async def test_a_crontab_mails_only_a_jobs_own_output_to_its_recipients(tmp_path: Path) -> None:
+    flags = {
+        "cluster": {"data_dir": str(tmp_path)},
+        "dispatcher": {"commands": {"modes": ["host"]}},
+    }
+    async with open_door(tmp_path, load_config(None, flags)) as (_, client):
+        for name, mail in (("a", False), ("b", "ops@example.org"), ("c", False)):
+            job = {"name": name, "schedule": "@daily", "command": name, "mail_output": mail}
+            (await client.post("/api/v1/jobs", json=job | {"enabled": True})).raise_for_status()
+        lines = (await client.get("/api/v1/exports/crontab")).text.splitlines()
+    ends = [line.split()[-1] for line in lines if line.startswith(("0 ", "@", "MAILTO"))]
+    assert ends == ["a", "MAILTO=ops@example.org", "b", "MAILTO=root", "c"]
 
 
 def later_minutes(fires: Iterable[list[str]]) -> list[list[str]]:

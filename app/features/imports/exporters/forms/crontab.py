@@ -41,7 +41,7 @@ _ENCODED_NOTE: Final = (
 
 def _write(jobs: Iterable[Job], servers: Servers) -> str:
     now = SystemClock().now_us()
-    lines, zone = [_HEADER], ""
+    lines, zone, recipients = [_HEADER], "", ""
     for job in jobs:
         lines.append(f"# {job.namespace}/{job.name}: {' '.join(job.spec.description.split())}")
         try:
@@ -59,6 +59,11 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
         if times.timezone != zone:
             zone = times.timezone
             lines.append(f"CRON_TZ={zone}")
+        mail = job.spec.mail_output
+        wanted = mail if isinstance(mail, str) else user  # cron mails the user by default
+        if wanted != (recipients or user):
+            recipients = wanted
+            lines.append(f"MAILTO={recipients}")
         off = "" if job.enabled else "# disabled: "
         lines.append(f"{off}{times.cron} {user} {command}\n")
     return "\n".join(lines)
