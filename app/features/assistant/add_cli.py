@@ -80,8 +80,7 @@ def add(
             fields["host"] = host = local_host(client)
             if not host:
                 print_notice(
-                    "this machine has no connected worker, so the command runs on whichever node "
-                    "leads; choose a machine with --host"
+                    "the command runs on whichever node leads; to choose a worker, add --host"
                 )
         document: Any = {
             key: value for key, value in (fields | _timing(schedule, zone)).items() if value
