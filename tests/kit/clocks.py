@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from calendar import WEDNESDAY
+from datetime import UTC, datetime
 
-from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SystemClock, to_datetime
+from engine.core.clock import SystemClock
 from engine.core.ids import Instant
-from engine.core.version import BUILT_US
 from tests.kit.jobs import SECOND
 
 EPOCH: Instant = 1_800_000_000 * SECOND
 
 
 class FixedStartClock(SystemClock):
-    """A running clock that starts at 10:20:10 UTC on the Wednesday after this build's date."""
+    """A running clock that starts on a Wednesday in the past, before the files of any test."""
 
     def __init__(self) -> None:
-        days = 7 - (to_datetime(BUILT_US).weekday() - WEDNESDAY) % 7
-        start_us = BUILT_US + days * DAY_US + 10 * HOUR_US + 20 * MINUTE_US + 10 * SECOND
+        start_us = int(datetime(2026, 12, 2, 10, 20, 10, tzinfo=UTC).timestamp()) * SECOND
         self._offset_us = start_us - self.monotonic_us()
 
     def now_us(self) -> Instant:
