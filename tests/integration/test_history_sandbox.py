@@ -4,6 +4,7 @@ import io
 import os
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -279,3 +280,29 @@ def test_a_worker_may_not_write_even_where_it_may_read(
         check=True,
     )
     assert done.stdout.split() == ["refused"] * 7
+
+
+def test_queries_succeed_while_the_jobs_are_exported_again(tmp_path):
+    (tmp_path / "jobs").mkdir()
+    sandbox, done = SqlSandbox(tmp_path, seconds_max=60.0), threading.Event()
+
+    def export(count):
+        pq.write_table(pa.table({"name": [*map(str, range(count))]}), tmp_path / "new")
+        (tmp_path / "new").replace(tmp_path / "jobs" / "jobs.parquet")
+
+    def keep_exporting():
+        while not done.wait(0.001):
+            export(100)
+            export(1)
+
+    export(1)
+    with ThreadPoolExecutor() as pool:
+        exporting = pool.submit(keep_exporting)
+        try:
+            for _ in range(20):
+                rows = sandbox.query("SELECT max(name) FROM jobs", 1).rows
+                assert rows in ([["0"]], [["99"]])
+        finally:
+            done.set()
+            sandbox.stop()
+    exporting.result()

@@ -1,7 +1,8 @@
-"""Hard links that keep exported files readable during a long query.
+"""Hard links that keep exported files readable during a query.
 
 The exporter deletes small segments when it merges them. A short query then starts again, but a
-streamed one has already sent rows.
+streamed one has already sent rows. The file of the jobs is often replaced under the same name, and
+DuckDB opens a file several times, so every query reads that one through a link.
 """
 
 from __future__ import annotations

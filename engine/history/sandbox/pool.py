@@ -296,7 +296,9 @@ class SqlSandbox:
             with self._reserve(workers, sight) as memory:
                 self._refresh_export()
                 as_of = export_progress(self._export_dir)[1]
-                ((header, payload),) = self._responses(workers, memory, running, request)
+                with snapshot(self._export_dir, [JOBS.name]) as files:
+                    request = replace(request, snapshot=files)
+                    ((header, payload),) = self._responses(workers, memory, running, request)
             return header, payload, as_of
 
         with self._registered(running):

@@ -42,7 +42,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
         cold_days: the days that cold storage has.
         older: files with attempts that were fetched from cold storage.
         computed: the rows of each computed table, as a JSON array of objects.
-        snapshot: the files of each table, instead of the current ones.
+        snapshot: the files of some tables, instead of the current ones.
     """
 
     sql: str
@@ -57,7 +57,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
     cold_days: list[str] = []
     older: list[str] | None = None
     computed: dict[str, str] | None = None
-    snapshot: dict[str, list[str]] | None = None
+    snapshot: dict[str, list[str]] = {}
 
     def condition(self, table: str) -> str:
         """Return the SQL condition for the rows of a table that the query reads."""

@@ -104,7 +104,7 @@ class PublishedTables:
                 return self._select(name, (), locate)
             older = (request.older or []) if name == ATTEMPTS.name else []
             snapshot = request.snapshot
-            paths = snapshot[name] if snapshot else table_paths(self._export_dir, name)
+            paths = snapshot[name] if name in snapshot else table_paths(self._export_dir, name)
             return self._select(name, [*map(Path, (*older, *paths))], locate)
 
         read = tables_read(query.tables, request)

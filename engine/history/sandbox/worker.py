@@ -132,7 +132,7 @@ class Worker:
         send_chunk: Callable[[bytes], None] | None,
     ) -> tuple[dict[str, Any], bytes]:
         values = bound_values(query.parameters, request.parameters)
-        tries_left = 1 if request.snapshot else FILE_READ_TRIES
+        tries_left = 1 if request.limit is None and request.snapshot else FILE_READ_TRIES
         while True:
             tries_left -= 1
             try:
