@@ -58,7 +58,7 @@ def init(
     """
     skip_terminal_libraries()
     from app.features.setup.node_setup import NodeOptions, init_node
-    from app.features.setup.welcome import Welcome
+    from app.features.setup.welcome import Welcome, trust_text
 
     with report_errors():
         _check_service_flags(service, with_worker, no_start, users)
@@ -67,6 +67,8 @@ def init(
             _install_node(options, None, with_worker, users=users)
             return
         settings = init_node(options)
+        if no_start:
+            typer.echo(trust_text(options.load(None)), nl=False, err=True)
     Welcome.is_requested = True
     _start_node(settings, no_start=no_start)
 

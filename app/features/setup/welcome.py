@@ -87,12 +87,17 @@ def login_text(config: Config) -> str:
     url, password = config.server.http.url(), config.cluster.data_dir.absolute() / ADMIN_PASSWORD
     user = f" --user admin < {shlex.quote(str(password))}" if password.exists() else ""
     text = f"\nChronos is running at {url}\n\nTo log in:\n  chronosctl login {url}{user}\n"
-    if authority := generated_ca(config):
-        text += (
-            "As another user or on another machine, first run:\n"
-            f"  chronosctl cluster trust {url} {fingerprint(authority)}\n"
-        )
-    return text
+    return text + trust_text(config)
+
+
+def trust_text(config: Config) -> str:
+    """Return how clients come to trust the generated CA, or "" if there is none."""
+    if not (authority := generated_ca(config)):
+        return ""
+    return (
+        "To connect as another user or from another machine, first run:\n"
+        f"  chronosctl cluster trust {config.server.http.url()} {fingerprint(authority)}\n"
+    )
 
 
 def _runs_on_node(job: Job) -> bool:

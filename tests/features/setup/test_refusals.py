@@ -72,3 +72,7 @@ def test_init_from_another_directory(host, init, refusal, monkeypatch):
     assert authority in saved.read_text()
     shutil.rmtree("data")
     assert init("--no-start").exit_code == 0
+
+
+def test_init_without_a_start_says_how_to_trust_its_ca(init):
+    assert "chronosctl cluster trust https://" in init("--no-start").stderr
