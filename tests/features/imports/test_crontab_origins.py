@@ -112,6 +112,13 @@ def test_edited_lines_with_one_schedule_and_program_are_never_swapped(run, tmp_p
     assert set(outcomes(run, fewer, "--here", "--dry-run")) == {"imported"}
 
 
+def test_an_edited_path_argument_updates_the_job(run, tmp_path) -> None:
+    text = "0 3 * * * pg_dump shop | gzip > /srv/old.gz\n"
+    imported(run, write(tmp_path / "a.tab", text), "--here")
+    imported(run, write(tmp_path / "a.tab", text.replace("old", "new")), "--here")
+    assert [command["run"] for command in commands(run)] == ["pg_dump shop | gzip > /srv/new.gz"]
+
+
 def test_one_shared_line_does_not_make_two_crontabs_one(run: Run) -> None:
     for site in ("shop", "blog"):
         imported(run, "-", "--here", stdin=f"0 1 * * * /srv/ping\n0 3 * * * /srv/backup {site}\n")

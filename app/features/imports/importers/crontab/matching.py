@@ -131,6 +131,11 @@ class _Matcher:
             self._has_new_arguments,
             needs_all=True,
         )
+        self._pair(
+            lambda line: (_file_name(line.origin), line.program_slot),
+            self._has_new_arguments,
+            needs_all=True,
+        )
 
     def _pair(
         self,

@@ -13,6 +13,7 @@ from pathlib import PurePosixPath
 from typing import Final
 from urllib.parse import urlsplit
 
+from app.features.imports.importers.crontab.job_names import job_name
 from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ORIGIN, ORIGIN_TAGS, Origin, SourceLine
 from app.features.imports.importers.merge import changes_of, with_changes
@@ -146,10 +147,16 @@ class JobLine:
         return " ".join(self.text.split(" ")[1 if self.text.startswith("@") else 5 :])
 
     @property
-    def slot(self) -> Hashable:
-        """The schedule, user column and program, which survive an edit of the arguments."""
+    def slot(self) -> tuple[str, str | None, str]:
+        """The schedule, user column and first file name, which is usually the program."""
         user = self.job.get("tags", {}).get(USER_TAG)
         return self.text.removesuffix(self.command), user, program_of(self.command)
+
+    @property
+    def program_slot(self) -> Hashable:
+        """Like `slot`, but it survives an edit of the path in `pg_dump shop > /srv/shop.sql`."""
+        schedule, user, file = self.slot
+        return schedule, user, job_name(self.run) if self.run else file
 
     @property
     def program_path(self) -> str:
