@@ -68,7 +68,8 @@ def surprising_fields(
             reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
             hint = "set timeout, or write command: in place of dispatch: to get cron's defaults"
             yield Problem("timeout", reason, hint)
-        if spec.protocol == "command" and {"enabled", "command"}.isdisjoint(document):
+        is_disabled = "enabled" not in document and SHORT_FIELDS.isdisjoint(document)
+        if is_disabled and (spec.protocol == "command" or spec.depends_on):
             yield Problem("enabled", "the job is disabled", "write enabled: true to run it")
         return
     if document.get("schedule_seed") not in (None, "", spec.schedule_seed or stored.id):

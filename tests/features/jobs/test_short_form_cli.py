@@ -147,3 +147,11 @@ def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
 def test_a_template_cannot_use_the_short_form_to_leave_values_unescaped():
     with pytest.raises(InvalidDocument, match="url: is not allowed"):
         render_template(SimpleNamespace(job={"url": "http://a/{{word}}"}), {"word": "R&D"})
+
+
+def test_a_dependent_that_is_disabled_by_default_gets_a_warning(run):
+    run("apply", "-f", "-", stdin="{name: pull, schedule: '@daily', url: 'http://127.0.0.1:9'}")
+    job = (
+        "{name: tell, schedule: '@daily', depends_on: [pull], webhook: {url: 'http://127.0.0.1:9'}}"
+    )
+    assert "the job is disabled" in run("apply", "-f", "-", stdin=job).stderr
