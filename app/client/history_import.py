@@ -63,7 +63,8 @@ class Account:
     def warnings(self, label: str, *, dry_run: bool) -> list[str]:
         """Return sentences about the runs that are skipped or do not reach a job."""
         undo = (
-            f"delete the import with chronosctl cluster history delete-import {label} -n NAMESPACE"
+            f"delete the import with chronosctl cluster history delete-import {label} -n NAMESPACE "
+            "(the one that you imported into, or default)"
         )
         jobs, warnings = self.jobs.values(), []
         if self.steps:
@@ -72,7 +73,8 @@ class Account:
             first = "Import" if dry_run else f"To correct this, {undo}. Then import"
             warnings.append(
                 f"No job was found for {counted(unknown, 'name')}, so those runs belong to no job. "
-                f"{first} the missing jobs, or map the names to existing jobs."
+                f"{first} the missing jobs, choose the namespace that has them, or map the names "
+                "to existing jobs."
             )
         if elsewhere := sum(job["stored_elsewhere"] for job in jobs):
             warnings.append(
