@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import socket
 import tarfile
@@ -35,6 +36,8 @@ CONNECT_S: Final = 10.0
 CALL_S: Final = 15.0
 START_S: Final = 120.0
 """How long creating or starting a container may take, which can involve copying a volume."""
+ARCHIVE_DELAYS_S: Final = (0, 0.2, 1.0)
+"""The delay before each try to read a file. Just after an exit, Podman may send an empty body."""
 GATEWAY_ERRORS: Final = (502, 503, 504)
 """Statuses that a proxy in front of the engine returns while the engine is down."""
 RUNNING: Final = ("running", "paused", "restarting", "stopping")
@@ -213,12 +216,11 @@ class Engine:
 
     async def read_file(self, container: str, path: str, size_max: int) -> bytes:
         """Return the beginning of a file in a container, or nothing if it does not exist."""
-        url, archive = f"{self._version}/containers/{container}/archive", b""
         try:
-            async with self._request("GET", url, params={"path": path}) as response:
-                async for data in response.aiter_bytes():
-                    if len(archive := archive + data) > 2 * size_max:
-                        break
+            for delay_s in ARCHIVE_DELAYS_S:
+                await asyncio.sleep(delay_s)
+                if archive := await self._archive(container, path, 2 * size_max):
+                    break
             with tarfile.open(fileobj=BytesIO(archive), mode="r|") as tar:
                 member = tar.next()
         except tarfile.TarError as error:
@@ -228,6 +230,14 @@ class Engine:
                 return b""
             raise
         return archive[member.offset_data :][: min(member.size, size_max)] if member else b""
+
+    async def _archive(self, container: str, path: str, size_max: int) -> bytes:
+        url, archive = f"{self._version}/containers/{container}/archive", b""
+        async with self._request("GET", url, params={"path": path}) as response:
+            async for data in response.aiter_bytes():
+                if len(archive := archive + data) > size_max:
+                    break
+        return archive
 
     async def list_by_label(self, label: str) -> list[Container]:
         """Return all containers with a label, whether or not they are running."""
