@@ -96,7 +96,8 @@ job:
         allow_deleted_files() {
           local log errors
           if log=$("$@" 2>&1 | tee >(cat >&2)); then return; fi
-          errors=$(grep ' ERROR : ' <<<"$log" | grep -v ' ERROR : Attempt ') || true
+          # An empty source checksum follows another error, which says why the file could not be read.
+          errors=$(grep ' ERROR : ' <<<"$log" | grep -v -e ' ERROR : Attempt ' -e ': corrupted on transfer: .* "" vs ') || true
           if [ -n "$errors" ] && ! grep -vE "(l?stat|open) $(sed 's/[^[:alnum:]/]/./g' <<<"${PWD%/}")/.*: no such file or directory$" <<<"$errors" >/dev/null; then
             warn_about "Files were deleted during the backup" "$errors"
           else
