@@ -177,6 +177,8 @@ class Node:
     """Overrides for the `cluster.raft` settings."""
     source: Path = ROOT
     """The source tree that the node runs from."""
+    has_own_session: bool = False
+    """Linux shares the CPU by session, so this keeps a test's other processes from starving it."""
 
     @property
     def url(self) -> str:
@@ -203,7 +205,13 @@ class Node:
                 self.process = self.forks.start(module, command, log, **self.environment)
             else:
                 command = [sys.executable, "-m", module, *command]
-                self.process = subprocess.Popen(command, cwd=self.source, stdout=log, stderr=log)
+                self.process = subprocess.Popen(
+                    command,
+                    cwd=self.source,
+                    stdout=log,
+                    stderr=log,
+                    start_new_session=self.has_own_session,
+                )
         return self
 
     def kill(self) -> None:

@@ -313,6 +313,7 @@ def _new_node(release, source, folder, servers):
     (folder / "chronos.yaml").write_text(json.dumps(settings))
     (node,) = Cluster(folder, 1).nodes
     node.source, node.flags = source, ("--config", str(folder / "chronos.yaml"))
+    node.has_own_session = True
     return node
 
 
