@@ -57,7 +57,8 @@ class MemoryCap:
 
     def _watch(self) -> None:
         while not self._done.wait(0.1):
-            if pid := self.node.pid:
+            # Reading the PSS walks every page. The RSS is a counter, and is never smaller.
+            if (pid := self.node.pid) and _tree_bytes(pid, "status", "RssAnon") > self.peak:
                 # A fork or an exit during one reading counts shared pages twice.
                 size = _tree_bytes(pid)
                 self.peak = max(self.peak, min(size, _tree_bytes(pid)) if size > self.peak else 0)
@@ -66,12 +67,12 @@ class MemoryCap:
                     return
 
 
-def _tree_bytes(pid: int | str) -> int:
+def _tree_bytes(pid: int | str, file: str = "smaps_rollup", field: str = "Pss_Anon") -> int:
     size = 0
     with suppress(OSError):
-        text = Path(f"/proc/{pid}/smaps_rollup").read_text()
-        size = sum(int(kib) << 10 for kib in re.findall(r"Pss_Anon:\s+(\d+)", text))
+        text = Path(f"/proc/{pid}/{file}").read_text()
+        size = sum(int(kib) << 10 for kib in re.findall(rf"{field}:\s+(\d+)", text))
         for children in Path(f"/proc/{pid}/task").glob("*/children"):
             with suppress(OSError):
-                size += sum(map(_tree_bytes, children.read_text().split()))
+                size += sum(_tree_bytes(each, file, field) for each in children.read_text().split())
     return size
