@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import atexit
 import math
+import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Collection, Hashable
+from collections.abc import Callable, Collection, Hashable, Iterator
 from functools import cache
+from itertools import product
 from pathlib import Path
 from statistics import quantiles
 from typing import NamedTuple
 
+import orjson
+
+from engine.raft.pysync import snapshots
 from tests.bench.compare.build import scratch_folder
 from tests.bench.compare.candidates import (
     Candidate,
@@ -26,10 +31,11 @@ from tests.bench.compare.candidates import (
 )
 from tests.bench.compare.processes import cpu_seconds, kill_trees, memory_mib, process_tree
 from tests.bench.compare.target import running_target
-from tests.bench.load import add, wait_until_idle
+from tests.bench.load import add
 from tests.kit.cluster import Cluster, Node, wait_for
 from tests.kit.workers import WorkerProcess
 
+SAMPLE_JOBS = 2_000
 PLANNING_S = 1.5
 """How long before the due time the measurement starts, because a node plans runs ahead."""
 DELIVERY_TIMEOUT_S = 120.0
@@ -227,7 +233,7 @@ def start(candidate: Candidate) -> Round:
 
 
 def restart(candidate: Candidate, jobs: int) -> Round:
-    """Start a node that has many jobs. The first round creates them, which takes minutes."""
+    """Start a node that has many jobs."""
     node = _node_with_jobs(candidate, jobs)
     with source_environment(candidate, {}):
         try:
@@ -253,13 +259,31 @@ def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
     with source_environment(candidate, {}):
         try:
             wait_until_healthy(node.start())
-            add(node, 0, jobs)
-            wait_until_idle(node, under=0.1)
+            add(node, 0, SAMPLE_JOBS)
             node.stop()
             _take_snapshot(node)
         finally:
             node.stop()
+    _copy_jobs(node.data_dir / "raft" / "raft.snapshot", jobs // SAMPLE_JOBS - 1)
     return node
+
+
+def _copy_jobs(snapshot: Path, copies: int) -> None:
+    """Add copies of all jobs, with their own IDs, names and URLs. The API would take minutes."""
+    with snapshots.open_snapshot(snapshot) as (previous, last, state):
+        head, *batches = state
+
+    def lines() -> Iterator[bytes]:
+        yield from (head, *batches)
+        for copy, batch in product(range(copies), batches):
+            rows = orjson.loads(batch)
+            for job, *_ in rows:
+                job["id"] = f"job_{os.urandom(10).hex()}"
+                job["spec"]["name"] += f"-{copy}"
+                job["spec"]["webhook"]["url"] += f"-{copy}"
+            yield orjson.dumps(rows) + b"\n"
+
+    snapshots.write(snapshot, previous, last, lines())
 
 
 def _take_snapshot(node: Node) -> None:
