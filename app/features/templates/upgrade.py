@@ -7,7 +7,7 @@ changed takes that side's value. A field that both changed differently is a conf
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal
@@ -139,7 +139,7 @@ def plan_upgrade(
     *,
     unset: Sequence[str] = (),
     adopt_edits: bool = False,
-    may_move_secrets: bool = False,
+    may_move_secret: Callable[[Sequence[str]], bool] = lambda _: False,
 ) -> UpgradePlan:
     """Plan the upgrade of a job to the version `new` of its template.
 
@@ -152,7 +152,7 @@ def plan_upgrade(
         defaults: the defaults that the write service applies to omitted job fields.
         unset: the variables that return to their defaults.
         adopt_edits: whether a manual edit of a variable's field counts as the variable's value.
-        may_move_secrets: whether the caller may send a stored secret to another server.
+        may_move_secret: whether the stored secret with these encodings may go to another server.
 
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
@@ -197,8 +197,7 @@ def plan_upgrade(
             _put(merged, name, winner.get(name, ABSENT))
         if "conflict" not in outcomes:  # until then, the user needs to see both targets
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
-    if not may_move_secrets:
-        _check_secrets_stay(new, after, explicit, mine, merged)
+    _check_secrets_stay(new, after, explicit, may_move_secret, mine, merged)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))
@@ -211,6 +210,7 @@ def _check_secrets_stay(
     template: Template,
     values: Mapping[str, Any],
     explicit: Mapping[str, Any],
+    may_move: Callable[[Sequence[str]], bool],
     *documents: Document,
 ) -> None:
     """Refuse to send a stored secret to a server that the user chose, as an ordinary edit does."""
@@ -220,8 +220,8 @@ def _check_secrets_stay(
             [
                 Problem(f"values.{name}", "was given for another server", "give it again")
                 for name, value in values.items()
-                if template_secrets(template, {name: value})
-                and not (name in explicit or is_secret_reference(value))
+                if (encodings := template_secrets(template, {name: value}))
+                and not (name in explicit or is_secret_reference(value) or may_move(encodings))
             ]
         )
 

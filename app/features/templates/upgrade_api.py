@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from fastapi import Depends
-from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import (
@@ -16,7 +15,6 @@ from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.executions.queries import catch_up
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields
 from app.features.templates.marketplace import (
     TemplateInstance,
@@ -28,6 +26,7 @@ from app.features.templates.schemas import (
     TemplateUpgrade,
     UpgradeRequest,
 )
+from app.features.templates.secret_access import secret_permission
 from app.features.templates.upgrade import (
     UpgradePlan,
     plan_upgrade,
@@ -36,10 +35,7 @@ from app.features.templates.upgrade import (
 )
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
-from engine.guard.caller import KEY_NAME_PREFIX, access_of
-from engine.guard.need import Need
 from engine.model.jobs.job import Job as StoredJob
-from engine.model.resource import key_of
 from engine.model.templates.template import Template, version_order
 from engine.model.templates.template_document import (
     variable_document,
@@ -102,7 +98,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         services.gate.jobs.defaults,
         unset=unset,
         adopt_edits=adopt_edits,
-        may_move_secrets=await _knows_secrets(services, job, actor),
+        may_move_secret=await secret_permission(services, job, actor),
     )
     if dry_run:
         would = await _preview_upgrade(services, plan, job, actor)
@@ -121,22 +117,6 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
     )
     return answer(_plan_document(services, instance, plan, changed))
-
-
-async def _knows_secrets(services: Services, job: StoredJob, actor: str) -> bool:
-    """Return whether a caller supplied a job's secrets, or could take them from a backup.
-
-    The history has no secrets, so any version that another user saved may have replaced them.
-    """
-    if access_of(actor).permits(Need("admin:cluster"), actor):
-        return True
-    kind = "key" if actor.startswith(KEY_NAME_PREFIX) else "user"
-    account = services.context.view.resource(key_of(kind, "", actor.removeprefix(KEY_NAME_PREFIX)))
-    if account and account.created_us > job.created_at:
-        return False  # it only has the name of the job's author
-    await catch_up(services)
-    versions = await run_in_threadpool(services.queries.versions, job.id)
-    return [version["created_by"] for version in versions] == [actor] * job.version
 
 
 async def _preview_upgrade(

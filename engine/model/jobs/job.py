@@ -475,6 +475,9 @@ class EarlierRelease(StrEnum):
     V0_1_3 = "0.1.3"
 
 
+SecretVersions = tuple[tuple[str, int], ...]
+
+
 class Job(Value, frozen=True, kw_only=True):
     """A job stored in the cluster: its spec, ID and version information.
 
@@ -511,6 +514,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The job's version at that time."""
     is_last_in_namespace: bool = False
     """Marks the former version with which open runs finish after the job has moved."""
+    secret_versions: SecretVersions = ()
+    """The digest of each word that an edit added to the secrets, with the version of that edit."""
 
     @property
     def max_wait_us(self) -> int | None:

@@ -6,6 +6,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
+from engine.model.credentials.secret_versions import secret_versions_after
 from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule, Pins
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import EarlierRelease, Job, JobSpec
@@ -268,6 +269,9 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     )
     if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(command.spec):
         changed = structs.replace(changed, upgraded_from=EarlierRelease.V0_1_2)
+    if context.rules.records_secret_versions:
+        secret_versions = secret_versions_after(job, command.spec.webhook)
+        changed = structs.replace(changed, secret_versions=secret_versions)
     changed = with_review(changed, review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)

@@ -187,11 +187,18 @@ def test_only_the_user_who_supplied_a_secret_moves_it_to_another_server(teams):
     teams.call("ann", f"PATCH {path}", 400, webhook={"url": moved["grafana_url"]})
     teams.call("ann", f"POST {path}/enable")
     teams.call("ann", f"POST {path}/disable")
+    teams.call("ann", f"PATCH {path}", description="edited by Ann")
+    teams.call("ann", upgrade, values={"text": "stop"})
     teams.call("ann", upgrade, 400, values=moved)
     teams.call("olga", upgrade, values=moved)
     assert teams.call("olga", f"GET {path}")["webhook"]["url"].startswith(moved["grafana_url"])
     teams.call("ann", upgrade, values={"token": "the token of Ann"})
+    teams.call("olga", upgrade, values={"text": "again"})
     teams.call("olga", upgrade, 400, values={"grafana_url": URL})
+    teams.call("ann", upgrade, values={"grafana_url": URL})
+    teams.call("olga", f"PATCH {path}", webhook={"auth": {"type": "bearer", "token": "renewed"}})
+    teams.call("ann", upgrade, 400, values=moved)
+    teams.call("olga", upgrade, values=moved)
 
 
 def test_a_new_key_with_the_name_of_an_author_cannot_move_their_secret(teams):

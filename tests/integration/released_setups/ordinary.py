@@ -128,3 +128,29 @@ class Script(Setup):
         )
         assert json.loads(output)["status"] == "success"
         assert [request.path for request in self.received] == ["/warm"]
+
+
+class TemplateMovedAfterAnotherEdit(Setup):
+    """The operator who replaced a token moves the job, which a colleague has edited since."""
+
+    since = "0.1.3"
+    job = "jobs/default/annotate-deploys"
+
+    def store(self):
+        self.key = self.call("POST", "keys", {"name": "mover", "roles": ["operator"]})["secret"]
+        values = {"grafana_url": self.url, "token": "first", "text": "deployed"}
+        install = {"name": "annotate-deploys", "values": values, "enabled": False}
+        self.call("POST", "templates/monitoring/grafana-annotation/install", install)
+        self.change(token="second")
+        self.call("PATCH", self.job, {"description": "Marks each deployment"})
+
+    def respond(self, request):
+        return 200, {"Content-Type": "application/json"}, b'{"id": 1}'
+
+    def change(self, **values):
+        self.call("POST", f"{self.job}/template/upgrade", {"values": values}, self.key)
+
+    def use(self):
+        self.change(grafana_url=self.other_url)
+        self.run("annotate-deploys")
+        assert self.received.pop().headers["authorization"] == "Bearer second"
