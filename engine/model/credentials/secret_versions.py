@@ -9,9 +9,16 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from hashlib import sha256
+from itertools import product
 from typing import Final
 
-from engine.model.credentials.redaction import is_secret_reference, is_sensitive, map_url_secrets
+from engine.model.credentials.redaction import (
+    is_secret_reference,
+    is_sensitive,
+    map_url_secrets,
+    redacted_headers,
+    redacted_url,
+)
 from engine.model.jobs.job import Job, SecretVersions, Webhook
 
 _WORD: Final = re.compile(r"\w+")
@@ -31,21 +38,25 @@ def version_that_set(job: Job, encodings: Sequence[str]) -> int | None:
 
     The result is 1 for a secret that no recorded edit has changed.
     """
-    webhook, recorded, versions = job.spec.webhook, dict(job.secret_versions), []
-    for secret in encodings:
-        for value in _hidden_values(webhook):
-            if (start := value.find(secret)) >= 0:
-                edits = (
-                    recorded.get(_digest(word[0]), 1)
-                    for word in _WORD.finditer(value)
-                    if word.end() > start and word.start() < start + len(secret)
-                )
-                versions.append(max(edits, default=1))
+    webhook, recorded = job.spec.webhook, dict(job.secret_versions)
+    versions = [
+        max(recorded.get(_digest(word), 1) for word in words)
+        for secret, value in product(encodings, _hidden_values(webhook))
+        if (words := _shared_words(secret, value))
+    ]
     if versions:
         return min(versions)
-    texts = (webhook.url, webhook.body, *webhook.headers.values())
-    is_visible = any(secret in text for secret in encodings for text in texts)
-    return None if is_visible else 1
+    shown = (redacted_url(webhook.url), webhook.body, *redacted_headers(webhook.headers).values())
+    return None if any(secret in text for secret, text in product(encodings, shown)) else 1
+
+
+def _shared_words(secret: str, value: str) -> list[str]:
+    """Return the words of a hidden value that belong to a secret."""
+    start = value.find(secret)
+    if start < 0:  # the secret may be a whole query, of which only one parameter is hidden
+        return _WORD.findall(value) if f"={value}" in secret else []
+    end = start + len(secret)
+    return [word[0] for word in _WORD.finditer(value) if word.end() > start and word.start() < end]
 
 
 def _hidden_values(webhook: Webhook) -> list[str]:

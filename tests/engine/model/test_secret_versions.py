@@ -48,3 +48,8 @@ def test_only_an_edit_that_changes_a_secret_sets_it(webhooks, version):
 def test_the_record_does_not_grow_with_edits():
     job = job_after(*(header(f"key{number}") for number in range(20)))
     assert [version for _, version in job.secret_versions] == [20]
+
+
+def test_a_secret_may_be_only_partly_hidden():
+    job = job_after({"url": f"{URL}?v=1&sig=old"}, {"url": f"{URL}?v=1&sig=new"})
+    assert version_that_set(job, ["v=1&sig=new"]) == 2
