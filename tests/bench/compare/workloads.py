@@ -271,10 +271,11 @@ def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
 def _copy_jobs(snapshot: Path, copies: int) -> None:
     """Add copies of all jobs, with their own IDs, names and URLs. The API would take minutes."""
     with snapshots.open_snapshot(snapshot) as (previous, last, state):
-        head, *batches = state
+        original = list(state)
+    batches = [line for line in original if line.startswith(b'[[{"id":')]
 
     def lines() -> Iterator[bytes]:
-        yield from (head, *batches)
+        yield from original
         for copy, batch in product(range(copies), batches):
             rows = orjson.loads(batch)
             for job, *_ in rows:
