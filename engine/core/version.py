@@ -1,9 +1,9 @@
 """The Chronos release version and the highest Raft log format level that it supports."""
 
-VERSION = "0.1.4.dev0"
+VERSION = "0.1.4"
 """Ends in `.dev0` between releases. A test checks that the copies in packaging files match it."""
 
-BUILT_US = 1_796_083_200_000_000
+BUILT_US = 1_798_761_600_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 
 LEVEL = 6
