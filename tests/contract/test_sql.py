@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
+import ssl
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import pytest
 from msgspec import structs
@@ -391,3 +392,13 @@ def test_a_rejected_login_is_not_repeated_without_tls(run, database):
     (before,) = database.ask(denials)
     assert "Access denied" in run("SELECT 1", url=database.url().replace("/jobs", "/mysql")).error
     wait_for(lambda: database.ask(denials) == [before + 1])
+
+
+@on_mariadb
+def test_attempts_share_the_authorities_but_not_the_tls_mode(run, database):
+    assert run("SELECT 1").error == ""
+    for mode in ("verify-ca", "verify-full"):
+        assert "certificate" in run("SELECT 1", url=database.url(f"?sslmode={mode}")).error
+    with patch.object(ssl.SSLContext, "load_verify_locations") as load:
+        assert run("SELECT 1").error == ""
+    load.assert_not_called()

@@ -36,22 +36,30 @@ def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
     return context
 
 
-def shared_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
+def shared_context(server: Connection, ca_file: Path | None, sslmode: str = "") -> ssl.SSLContext:
     """Return a cached TLS context for a connection. Callers must not modify it.
 
-    Contexts are cached because loading the certificate authorities is slow.
+    Contexts are cached because loading the certificate authorities is slow. They verify the
+    server's certificate and name, unless the `sslmode` of a database asks for less.
     """
     identity = Connection(
         "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
     )
     with _context_lock:
-        return _cached_context(identity, ca_file, _trust_store(ca_file).text())
+        return _cached_context(identity, ca_file, sslmode, _trust_store(ca_file).text())
 
 
 @lru_cache(maxsize=64)
-def _cached_context(identity: Connection, ca_file: Path | None, _pem: str) -> ssl.SSLContext:
+def _cached_context(
+    identity: Connection, ca_file: Path | None, sslmode: str, _pem: str
+) -> ssl.SSLContext:
     """Build a TLS context. `_pem` is in the cache key so a changed CA file takes effect."""
-    return tls_context(identity, ca_file)
+    context = tls_context(identity, ca_file)
+    if sslmode:
+        context.check_hostname = sslmode == "verify-full"
+        if not sslmode.startswith("verify"):
+            context.verify_mode = ssl.CERT_NONE
+    return context
 
 
 def context_by_scheme(

@@ -20,7 +20,7 @@ from asyncmy.errors import Error
 
 from engine.core.clock import rfc3339
 from engine.dispatch.carrier import connect_to_first_host
-from engine.dispatch.credentials.tls import tls_context
+from engine.dispatch.credentials.tls import shared_context
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.pooling import enable_keepalive
 from engine.dispatch.protocols.sql.mysql_results import next_result, read_rows, send_statement
@@ -46,7 +46,8 @@ _ATOMIC_STATEMENTS: Final = (
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
     """Open a MySQL session on the first reachable host of the connection."""
-    context, options = _context(server, mode, limits), driver_options(server)
+    context = None if mode == "disable" else shared_context(server, limits.ca_file, mode)
+    options = driver_options(server)
 
     async def log_in(host: str, port: int, tls: ssl.SSLContext | None) -> Any:
         session: Any = DriverConnection(  # type: ignore[no-untyped-call]  # incomplete stubs
@@ -78,16 +79,6 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlC
             return await reach(host, port, None)
 
     return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)
-
-
-def _context(server: Connection, mode: str, limits: WorkerLimits) -> ssl.SSLContext | None:
-    if mode == "disable":
-        return None
-    context = tls_context(server, limits.ca_file)
-    context.check_hostname = mode == "verify-full"
-    if not mode.startswith("verify"):
-        context.verify_mode = ssl.CERT_NONE
-    return context
 
 
 class MysqlClient(SqlSession):
