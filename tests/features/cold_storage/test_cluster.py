@@ -39,8 +39,9 @@ def test_every_node_still_shows_attempts_moved_to_cold_storage(tmp_path: Path) -
             assert before[0]["steps"]
             nodes.leader().request("POST", "/api/v1/connections", json=s3 | login)
             nodes.leader().request("POST", "/api/v1/depots", json=depot)
+            # An election may change which node uploads. The edit makes the others check at once.
+            wait_for(lambda: any(map(has_moved, nodes.up())), what="the attempts in the depot")
             leader = nodes.leader()
-            wait_for(lambda: has_moved(leader), what="the leader's attempts in the depot")
             leader.request("PUT", "/api/v1/depots/old", json=depot | {"description": "look"})
             for node in nodes.up():
                 wait_for(lambda node=node: has_moved(node), what=f"those of {node.name}")
