@@ -53,7 +53,11 @@ def apply_all(
         checked = _check(client, [entries[index] for index in batch], results.values(), detail)
         results |= zip(batch, checked, strict=True)
     _check_references(entries, results, dry_run=dry_run)
-    changed = [index for index in sorted(results) if results[index]["result"] != "unchanged"]
+    changed = [
+        index
+        for index, row in sorted(results.items())
+        if row["result"] != "unchanged" or row.get("repeats_secret")
+    ]
     if not dry_run:
         written = _write(client, [entries[index] for index in changed])
         results |= {changed[position]: result for position, result in written.items()}

@@ -22,13 +22,13 @@ from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
-from engine.guard.caller import Caller
+from engine.guard.caller import Caller, person_behind
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
-from engine.model.jobs.job import Job, JobSpec, unsaved_job
+from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
@@ -147,6 +147,7 @@ class Jobs:
         shared: ReplicatedJobData | None = None,
         is_move: bool = False,
         is_restored: bool = False,
+        entered: Mapping[str, str] | None = None,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
@@ -156,7 +157,8 @@ class Jobs:
         rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
         the job's data from other regions. With `is_move`, a schedule that only moves fire times
         neither repeats nor skips the run of the current period. With `is_restored`, the document is
-        a stored version, so a report without a namespace covers all.
+        a stored version, so a report without a namespace covers all. `entered` has the template
+        values that the user wrote, if the document was filled in with stored secrets.
 
         Raises:
             InvalidDocument: the document is invalid.
@@ -186,6 +188,9 @@ class Jobs:
                 await asyncio.to_thread(self._check, [(spec, enabled)])
 
         review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
+        holders = None
+        if self._records_holders(job.spec) or self._records_holders(spec):
+            holders = await asyncio.to_thread(self._holders, actor, job, spec, document, entered)
 
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
@@ -220,6 +225,7 @@ class Jobs:
                 generation=shared.generation if shared else 0,
                 ping_key=self._ping_key(spec, present.spec, shared),
                 review=review,
+                secret_holders=holders,
             )
             if enabled and (handover := self._fires.calendar_handover(present, spec)):
                 self._fires.warn_about_handovers([(present, handover)])
@@ -231,10 +237,32 @@ class Jobs:
             same = spec == job.spec and enabled == job.enabled
             version = job.version if same else job.version + 1
             preview = structs.replace(job, spec=spec, enabled=enabled, version=version)
+            if holders is not None:
+                preview = structs.replace(preview, secret_holders=holders)
             return preview if spec == job.spec else with_review(preview, review, actor)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
+
+    def _records_holders(self, spec: JobSpec) -> bool:
+        is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
+        return is_template_request and self._level.rules.records_secret_holders
+
+    def _holders(
+        self,
+        actor: str,
+        job: Job | None,
+        spec: JobSpec,
+        document: Mapping[str, Any],
+        entered: Mapping[str, str] | None = None,
+    ) -> tuple[SecretHolder, ...] | None:
+        """Return a job's new secret holders, if a write changes them. This loads the templates."""
+        from app.features.templates.secret_holders import holders_after, secrets_in
+
+        if entered is None:
+            entered = secrets_in(self._view, spec, document)
+        user = person_behind(self._view.resource, actor) or str(actor)
+        return holders_after(self._view, job, spec, user, entered)
 
     def _as_move(self, command: UpdateJob, job: Job) -> UpdateJob:
         """Make an edit move the pending fire time. A trial begins with the period after that."""
@@ -461,7 +489,11 @@ class Jobs:
                 self._check_key(spec)
                 ping_key = self._ping_key(spec, None, identity if shared else None)
                 review = self._review(actor, None, spec, identity if shared else None)
-                news.append(self._new(identity, spec, enabled, ping_key, review))
+                new = self._new(identity, spec, enabled, ping_key, review)
+                if self._records_holders(spec):
+                    holders = self._holders(actor, None, spec, document)
+                    new = structs.replace(new, secret_holders=holders)
+                news.append(new)
             except InvalidDocument as error:
                 problems += _with_batch_index(error.problems, position, len(documents))
         InvalidDocument.raise_if_any(problems)

@@ -131,7 +131,7 @@ class Rules:
         self.records_attempt_reports: Final = level >= 6
         self.records_backup_locations: Final = level >= 6
         self.records_causes_of_steps: Final = level >= 6
-        self.records_secret_versions: Final = level >= 6
+        self.records_secret_holders: Final = level >= 6
         self.records_work: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6
 

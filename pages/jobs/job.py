@@ -17,8 +17,9 @@ from app.console.widgets.pauses import pause_banner, pause_button
 from app.console.widgets.run_inputs import changed_inputs
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
-from app.features.templates.marketplace import TAG, TAGS
+from app.features.templates.marketplace import TAGS
 from app.formats.document import write_yaml
+from engine.model.jobs.job import TEMPLATE_TAG
 from pages.jobs.canaries import canary_card, canary_form
 from pages.jobs.definition import (
     definition_tab,
@@ -108,7 +109,7 @@ def _badges(console: Console, job: types.Job) -> str:
         for key, value in job["tags"].items()
         if key not in TAGS
     ]
-    if template := job["tags"].get(TAG):
+    if template := job["tags"].get(TEMPLATE_TAG):
         tags.append(f":violet-badge[:material/extension: {plain(template)}]")
     return " ".join([state, namespace, *tags, "&nbsp;", plain(job["description"])])
 
@@ -140,7 +141,7 @@ def _actions(console: Console, job: types.Job) -> None:
     if console.may("job:update", namespace) and st.button(
         "Edit", icon=":material/edit:", shortcut="E"
     ):
-        if TAG in job["tags"]:
+        if TEMPLATE_TAG in job["tags"]:
             console.go("template", job=ref)
         open_editor(console, job)
     label, icon = ("Disable", "toggle_off") if job["enabled"] else ("Enable", "toggle_on")

@@ -193,6 +193,13 @@ def result_of(before: Job | None, after: Job) -> ApplyResult:
     return "unchanged" if after.version == before.version else "updated"
 
 
+def repeats_secret(before: Job | None, after: Job) -> bool:
+    """Return whether a document changes nothing but who has entered the job's secrets."""
+    if before is None or after.version != before.version:
+        return False
+    return after.secret_holders != before.secret_holders
+
+
 def _applied_result(services: Services, key: str, identity: str) -> ApplyResult:
     """Return what a request did to a job. A repeated request gets the same result."""
     created = services.gate.proposer.earlier_result(sub_request_id(key, "new"))
@@ -281,20 +288,22 @@ async def _write(
         return ids
     at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
 
-    async def update(document: Document, before: Job) -> None:
+    async def update(document: Document, before: Job, after: Job) -> None:
+        # Only a request with the job's ID counts as an update in the response.
+        part = before.id if after.version != before.version else f"secret-{before.id}"
         async with at_once:
             await services.gate.jobs.update(
                 before.id,
                 document,
                 actor=actor,
-                request_id=sub_request_id(key, before.id),
+                request_id=sub_request_id(key, part),
                 if_version=before.version,
             )
 
     edits = {
-        f"{after.namespace}/{after.name}": (document, before)
+        f"{after.namespace}/{after.name}": (document, before, after)
         for document, before, after in zip(job_documents, live, resulting, strict=True)
-        if before is not None and after.version != before.version
+        if before is not None and (after.version != before.version or repeats_secret(before, after))
     }
     waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in resulting}
     free = [edit for name, edit in edits.items() if not waits[name]]

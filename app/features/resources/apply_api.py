@@ -58,6 +58,8 @@ async def apply_documents(
             "name": name_of(document),
             "result": plan.results[index],
         }
+        if dry_run and plan.repeats_secret(index):
+            row["repeats_secret"] = True
         if dry_run and detail and row["result"] != "unchanged":
             row |= plan.details(index)
         if index in plan.missing:

@@ -11,7 +11,12 @@ from typing import Any, Final
 from msgspec import structs
 
 from app.api.resources import planned_change
-from app.features.jobs.apply_api import plan_job_changes, result_of, write_job_changes
+from app.features.jobs.apply_api import (
+    plan_job_changes,
+    repeats_secret,
+    result_of,
+    write_job_changes,
+)
 from app.features.resources.separate_kinds import PLANNERS, Change
 from app.features.sql.saved_queries import title_of
 from app.formats.workflow_text import SOURCE, workflow_source_text
@@ -135,6 +140,9 @@ class ApplyPlan:
                 self._services, documents, live, after, self._actor, self._request_id
             )
             self.results |= zip(self._jobs, (job["result"] for job in written), strict=True)
+
+    def repeats_secret(self, index: int) -> bool:
+        return index in self._jobs and repeats_secret(*self._jobs[index])
 
     def details(self, index: int) -> Document:
         """Return the stored document as `before`, and what would replace it as `after`."""

@@ -33,6 +33,8 @@ class AppliedDocument(ResponseModel):
     kind: str
     name: str
     result: ApplyResult
+    repeats_secret: NotRequired[bool]
+    """Whether writing this unchanged job would record that the caller knows its secret."""
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     before: NotRequired[dict[str, Any] | None]

@@ -19,7 +19,7 @@ from app.formats.definitions import read_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, redacted_url
 from engine.model.jobs.document import Defaults, parse_job
-from engine.model.jobs.job import Document, Job, JobSpec, Webhook
+from engine.model.jobs.job import TEMPLATE_TAG, Document, Job, JobSpec, Webhook
 from engine.model.templates.template import (
     FEATURED,
     PublishedTemplate,
@@ -34,10 +34,9 @@ from engine.model.validation.texts import convert_texts
 FOLDER: Final = Path(__file__).parents[3] / "data" / "templates"
 LIBRARIES: Final = FOLDER / "lib"
 _INCLUDE: Final = re.compile(r"^#include ([a-z0-9-]+\.sh)\n", re.MULTILINE)
-TAG: Final = "chronos-template"
 VERSION_TAG: Final = "chronos-template-version"
 VALUES_TAG: Final = "chronos-template-values"
-TAGS: Final = (TAG, VERSION_TAG, VALUES_TAG)
+TAGS: Final = (TEMPLATE_TAG, VERSION_TAG, VALUES_TAG)
 REDACT_LENGTH_MIN: Final = 6
 BUILT_IN: Final = ""
 """The namespace value of built-in templates, which belong to no namespace."""
@@ -188,7 +187,7 @@ def origin_tags(template: Template, values: Mapping[str, Any]) -> dict[str, str]
         )
         if not secret and values[variable.name] != variable.default and text:
             stored[variable.name] = text
-    tags = {TAG: template.ref, VERSION_TAG: template.version}
+    tags = {TEMPLATE_TAG: template.ref, VERSION_TAG: template.version}
     return {**tags, VALUES_TAG: urlencode(stored)} if stored else tags
 
 
@@ -219,7 +218,7 @@ class TemplateInstance:
 
 def template_instance(job: Job, index: Index) -> TemplateInstance | None:
     """Return the template origin recorded in a job's tags, or None if there is none."""
-    ref = job.spec.tags.get(TAG)
+    ref = job.spec.tags.get(TEMPLATE_TAG)
     if not ref:
         return None
     shelf = find(index, ref, job.namespace)

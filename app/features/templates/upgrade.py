@@ -24,7 +24,7 @@ from app.features.templates.marketplace import (
     unredacted_webhook,
 )
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.hosts import host_port_of
+from engine.model.credentials.hosts import HostPort, host_port_of
 from engine.model.credentials.redaction import (
     HIDDEN,
     is_secret_reference,
@@ -121,6 +121,8 @@ class UpgradePlan:
     needs: list[tuple[Variable, str]] = field(default_factory=list)
     values: Mapping[str, Any] = field(default_factory=dict)
     """The values that were set before the upgrade."""
+    entered: Mapping[str, str] = field(default_factory=dict)
+    """The values that the user supplied, as they are recovered from the job."""
     secrets: tuple[str, ...] = ()
     document: Document = field(default_factory=dict)
 
@@ -139,7 +141,7 @@ def plan_upgrade(
     *,
     unset: Sequence[str] = (),
     adopt_edits: bool = False,
-    may_move_secret: Callable[[Sequence[str]], bool] = lambda _: False,
+    may_move_secret: Callable[[str], bool] = lambda _: False,
 ) -> UpgradePlan:
     """Plan the upgrade of a job to the version `new` of its template.
 
@@ -152,7 +154,7 @@ def plan_upgrade(
         defaults: the defaults that the write service applies to omitted job fields.
         unset: the variables that return to their defaults.
         adopt_edits: whether a manual edit of a variable's field counts as the variable's value.
-        may_move_secret: whether the stored secret with these encodings may go to another server.
+        may_move_secret: whether a stored secret may go to another server.
 
     Raises:
         InvalidDocument: a value or a conflict resolution is invalid.
@@ -197,33 +199,47 @@ def plan_upgrade(
             _put(merged, name, winner.get(name, ABSENT))
         if "conflict" not in outcomes:  # until then, the user needs to see both targets
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
-    _check_secrets_stay(new, after, explicit, may_move_secret, mine, merged)
+    entered = {name: text for name, text in recover_values(new, theirs).items() if name in explicit}
+    if explicit and _server_of(mine) != _server_of(merged):
+        # A conflict that the user decides for the job keeps a stored secret despite a new value.
+        is_decided = all(change.kind != "conflict" for change in changes)
+        sent = recover_values(new, merged) if is_decided else {}
+        kept = {
+            name: value
+            for name, value in original.items()
+            if name not in (*explicit, *unset) or sent.get(name) == value != entered.get(name)
+        }
+        _check_secrets_stay(new, kept, may_move_secret)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
     secrets = (*template_secrets(new, after), *template_secrets(old, before))
     return UpgradePlan(
-        old=old, new=new, changes=changes, values=original, secrets=secrets, document=merged
+        old=old,
+        new=new,
+        changes=changes,
+        values=original,
+        entered=entered,
+        secrets=secrets,
+        document=merged,
     )
 
 
+def _server_of(document: Document) -> HostPort | None:
+    return host_port_of((document.get("webhook") or {}).get("url", ""))
+
+
 def _check_secrets_stay(
-    template: Template,
-    values: Mapping[str, Any],
-    explicit: Mapping[str, Any],
-    may_move: Callable[[Sequence[str]], bool],
-    *documents: Document,
+    template: Template, kept: Mapping[str, Any], may_move: Callable[[str], bool]
 ) -> None:
     """Refuse to send a stored secret to a server that the user chose, as an ordinary edit does."""
-    urls = [(document.get("webhook") or {}).get("url", "") for document in documents]
-    if explicit and len(set(map(host_port_of, urls))) > 1:
-        InvalidDocument.raise_if_any(
-            [
-                Problem(f"values.{name}", "was given for another server", "give it again")
-                for name, value in values.items()
-                if (encodings := template_secrets(template, {name: value}))
-                and not (name in explicit or is_secret_reference(value) or may_move(encodings))
-            ]
-        )
+    InvalidDocument.raise_if_any(
+        [
+            Problem(f"values.{name}", "was given for another server", "give it again")
+            for name, value in kept.items()
+            if template_secrets(template, {name: value})
+            and not (is_secret_reference(value) or may_move(value))
+        ]
+    )
 
 
 def _is_target(change: Change) -> bool:

@@ -115,6 +115,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         request_id=key,
         if_version=job.version,
         comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
+        entered=plan.entered,
     )
     return answer(_plan_document(services, instance, plan, changed))
 

@@ -172,6 +172,8 @@ class AppliedDocument(TypedDict):
     kind: str
     name: str
     result: Literal["created", "updated", "unchanged"]
+    repeats_secret: NotRequired[bool]
+    """Whether writing this unchanged job would record that the caller knows its secret."""
     missing: NotRequired[list[str]]
     """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     before: NotRequired[dict[str, Any] | None]

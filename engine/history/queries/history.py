@@ -130,14 +130,10 @@ class Queries(RunQueries):
             for row in rows
         ]
 
-    def versions_saved_by(self, job_id: JobId, actor: str, since_us: Instant) -> set[int]:
-        """Return the numbers of the versions of a job that an actor has saved since a time."""
+    def version_authors(self, job_id: JobId, last: int) -> list[tuple[str, Instant]]:
+        """Return who saved each version of a job up to `last`, and when."""
         rows = fetch_all(self._history, sql("versions"), {"job_id": job_id, "version": None})
-        return {
-            version
-            for _, version, _, saved_us, author, _ in rows
-            if author == actor and saved_us >= since_us
-        }
+        return [(author, at) for _, version, _, at, author, _ in rows if version <= last]
 
     def attention(
         self, window_us: int, now_us: Instant, failures_of: Callable[[JobId], int]

@@ -475,7 +475,15 @@ class EarlierRelease(StrEnum):
     V0_1_3 = "0.1.3"
 
 
-SecretVersions = tuple[tuple[str, int], ...]
+TEMPLATE_TAG: Final = "chronos-template"
+"""The tag that names the template from which a job was created."""
+
+
+class SecretHolder(Value, frozen=True, kw_only=True):
+    """A user who has entered the secret with this digest, and so may send it to another server."""
+
+    digest: str
+    entered_by: str
 
 
 class Job(Value, frozen=True, kw_only=True):
@@ -514,8 +522,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The job's version at that time."""
     is_last_in_namespace: bool = False
     """Marks the former version with which open runs finish after the job has moved."""
-    secret_versions: SecretVersions = ()
-    """The digest of each word that an edit added to the secrets, with the version of that edit."""
+    secret_holders: tuple[SecretHolder, ...] | None = None
+    """Who entered the secrets of the job's template, or None if that was never recorded."""
 
     @property
     def max_wait_us(self) -> int | None:

@@ -20,7 +20,7 @@ from engine.guard.need import (
 )
 from engine.guard.review import Review, approval_needs
 from engine.model.jobs.canary import CanaryRule, Handover
-from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec
+from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec, SecretHolder
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by
@@ -46,8 +46,10 @@ class NewJob(Record, frozen=True, kw_only=True):
     generation: int = 1
     ping_key: str = ""
     review: Review | None = None
+    secret_holders: tuple[SecretHolder, ...] | None = None
 
 
+SECRET_HOLDERS: Final = (6, "a record of who entered a secret")
 REVIEWS: Final = (5, "reviews of job versions")
 SHARED: Final = (3, "jobs that several regions share")
 PING_KEYS: Final = (4, "random ping URLs")
@@ -66,7 +68,12 @@ def _permission_key(job: NewJob) -> object:
 
 def _level_of_write(write: NewJob | UpdateJob, *, is_shared: bool) -> tuple[int, str]:
     """Return the highest log format level that a saved job needs, and the feature that needs it."""
-    features = ((SHARED, is_shared), (PING_KEYS, write.ping_key), (REVIEWS, write.review))
+    features = (
+        (SHARED, is_shared),
+        (PING_KEYS, write.ping_key),
+        (REVIEWS, write.review),
+        (SECRET_HOLDERS, write.secret_holders),
+    )
     return max([level_needed_by(write.spec), *(level for level, is_used in features if is_used)])
 
 
@@ -117,6 +124,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
             determines the generation itself.
         ping_key: if set, replaces the job's ping key.
         handover: if set, the edit moves fire times, and this takes the place of `next_us`.
+        secret_holders: if set, replaces those of the job, even if nothing else changes.
     """
 
     ABOUT = "id"
@@ -137,9 +145,12 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     ping_key: str = ""
     review: Review | None = None
     handover: Handover | None = None
+    secret_holders: tuple[SecretHolder, ...] | None = None
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
+        if self.secret_holders is not None:
+            return SECRET_HOLDERS
         if self.handover and self.handover.pinned is not None:
             return 6, "handovers to a calendar"
         if self.canary and self.canary.claim:
@@ -334,6 +345,12 @@ class JobSwitched(Event, frozen=True, kw_only=True):
 
     def to_document(self, reading: EventContext) -> Document:
         return reading.with_actor(f"job_{self.change}", "") | job_identity(self.job)
+
+
+class SecretHoldersChanged(Event, frozen=True, kw_only=True):
+    """A user entered a job's secret again, or was deleted. This does not create a new version."""
+
+    job: Job
 
 
 class DismissalsChanged(Event, frozen=True, kw_only=True):

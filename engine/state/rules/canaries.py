@@ -100,7 +100,6 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         approved_by=job.approved_by if command.is_promoted else "",
         past=handover.past if handover else job.past,
         upgraded_from=(None if command.is_promoted else before.upgraded_from) or job.upgraded_from,
-        secret_versions=(job if command.is_promoted else before).secret_versions,
     )
     comment = KEPT_PREFIX if command.is_promoted else f"rollback to version {canary.base}"
     yield JobUpdated(

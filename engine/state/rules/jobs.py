@@ -6,7 +6,6 @@ from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
-from engine.model.credentials.secret_versions import secret_versions_after
 from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule, Pins
 from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import EarlierRelease, Job, JobSpec
@@ -26,6 +25,7 @@ from engine.state.messages.jobs import (
     JobDeleted,
     JobSwitched,
     JobUpdated,
+    SecretHoldersChanged,
     UpdateJob,
 )
 from engine.state.pause_index import pauses_for, remove_pause
@@ -161,6 +161,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             updated_at=context.at,
             updated_by=context.actor,
             ping_key=new.ping_key,
+            secret_holders=new.secret_holders,
         )
         job = with_review(job, new.review, context.actor)
         yield JobCreated(job=job, next_us=new.next_us if new.enabled else None)
@@ -234,7 +235,10 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     if review and job.spec == command.spec and not context.is_replicated:
         review = Review(approves=review.approves) if review.approves else None  # nothing authored
     is_unchanged = is_equal and not (command.comment or command.canary or review)
+    holders = job.secret_holders if command.secret_holders is None else command.secret_holders
     if is_unchanged and context.rules.ignores_unchanged_saves:
+        if holders != job.secret_holders:
+            yield SecretHoldersChanged(job=structs.replace(job, secret_holders=holders))
         return Accepted(value=job.version)
     if refusal := _reject_canary_conflict(state, job, command):
         return refusal
@@ -266,12 +270,10 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         approved_by=job.approved_by if job.spec == command.spec else "",
         past=past,
         pinned=_pins_after(job, command),
+        secret_holders=holders,
     )
     if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(command.spec):
         changed = structs.replace(changed, upgraded_from=EarlierRelease.V0_1_2)
-    if context.rules.records_secret_versions:
-        secret_versions = secret_versions_after(job, command.spec.webhook)
-        changed = structs.replace(changed, secret_versions=secret_versions)
     changed = with_review(changed, review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)
@@ -428,8 +430,9 @@ def dismiss(state: State, command: DismissRecommendation, _context: Context) -> 
 
 
 @evolves(DismissalsChanged)
-def dismissals_changed(state: State, event: DismissalsChanged) -> None:
-    """Store a job with its dismissed recommendations."""
+@evolves(SecretHoldersChanged)
+def annotated(state: State, event: DismissalsChanged | SecretHoldersChanged) -> None:
+    """Store a job whose definition and version are unchanged."""
     state.jobs[event.job.id] = event.job
 
 

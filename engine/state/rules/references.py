@@ -28,7 +28,7 @@ from engine.model.references import (
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Event
-from engine.state.messages.jobs import JobUpdated
+from engine.state.messages.jobs import JobUpdated, SecretHoldersChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.rules.owners import disown, note_deleted_owner, note_lost_target
 from engine.state.rules.registry import Context
@@ -53,6 +53,14 @@ def release_resource(state: State, resource: Resource, context: Context) -> Iter
     if actor := actor_name_of(resource):
         yield from note_deleted_owner(state, actor)
         yield from _disown_comments(state, actor, context)
+        yield from _forget_secret_holder(state, actor)
+
+
+def _forget_secret_holder(state: State, user: str) -> Iterator[Event]:
+    for job in [job for job in state.jobs.values() if job.secret_holders]:
+        others = tuple(holder for holder in job.secret_holders or () if holder.entered_by != user)
+        if others != job.secret_holders:
+            yield SecretHoldersChanged(job=structs.replace(job, secret_holders=others))
 
 
 def remove_references(

@@ -5,6 +5,7 @@ import pytest
 from engine.core.ids import person_id
 from engine.model.erasure import Eraser
 from engine.model.incident import AlertKind, Incident
+from engine.model.jobs.job import SecretHolder
 from engine.model.kinds.user import Identity
 from engine.model.runs.execution import AttemptResult
 from engine.model.saved_query import SavedQuery
@@ -23,6 +24,7 @@ from engine.state.messages.audit import (
 from engine.state.messages.callers import RecordIdentity
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.incidents import RecordIncidents
+from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.queries import SaveQuery
 from engine.state.messages.targets import SwitchTarget
 from engine.state.messages.templates import PublishTemplate
@@ -135,6 +137,12 @@ def test_erasure_replaces_the_name_throughout_the_state(machine, level):
     machine.save("exception/default/e", reason="audit")
     person = act(machine, "zelda")
     machine.add()
+    if level == 6:
+        (job,) = machine.state.jobs.values()
+        holders = (SecretHolder(digest="0", entered_by="zelda"),)
+        machine.ok(
+            UpdateJob(id=job.id, spec=job.spec, enabled=True, next_us=None, secret_holders=holders)
+        )
     machine.start_canary()
     machine.pause()
     machine.save("exception/default/e", reason="audit", owner="zelda", approved_by="bob")

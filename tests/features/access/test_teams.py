@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
+from msgspec.structs import replace
 from typer.testing import CliRunner
 
 from app.cli.main import app
@@ -199,6 +200,119 @@ def test_only_the_user_who_supplied_a_secret_moves_it_to_another_server(teams):
     teams.call("olga", f"PATCH {path}", webhook={"auth": {"type": "bearer", "token": "renewed"}})
     teams.call("ann", upgrade, 400, values=moved)
     teams.call("olga", upgrade, values=moved)
+
+
+def install_as_olga(teams, name, template="monitoring/grafana-annotation", **values):
+    values = values or {"grafana_url": URL, "token": "first", "text": "start"}
+    teams.call("olga", f"POST templates/{template}/install", name=name, values=values, **SHOP)
+    return f"jobs/shop/{name}"
+
+
+def movers(teams, path, users=("olga", "ann"), variable="grafana_url"):
+    """Return the users who may point a job at another server without giving its secret."""
+    body = {"values": {variable: "http://127.0.0.2:9"}, "dry_run": True, "resolve": {"*": "theirs"}}
+    allowed = set()
+    for user in users:
+        headers = bearer(teams.keys[user])
+        response = teams.client.post(f"{path}/template/upgrade", json=body, headers=headers)
+        if response.is_success:
+            allowed.add(user)
+        else:
+            assert "was given for another server" in response.text
+    return allowed
+
+
+@pytest.mark.parametrize("way", ["form", "patch", "apply"])
+def test_a_user_who_enters_the_same_secret_again_may_move_it_too(teams, way):
+    path = install_as_olga(teams, f"again-by-{way}")
+    for token, allowed in (("***", {"olga"}), ("first", {"olga", "ann"})):
+        auth = {"type": "bearer", "token": token}
+        if way == "form":
+            teams.call("ann", f"POST {path}/template/upgrade", values={"token": token})
+        elif way == "patch":
+            teams.call("ann", f"PATCH {path}", webhook={"auth": auth})
+        else:
+            job = teams.call("ann", f"GET {path}")
+            job["webhook"]["auth"] = auth
+            assert "unchanged" in teams.run("ann", "apply -f -", json.dumps(job))
+        assert movers(teams, path) == allowed
+    assert way == "form" or teams.call("ann", f"GET {path}")["version"] == 1
+
+
+def as_if_upgraded(teams, path, missing_versions=0):
+    """Make a job look as an earlier release left it, with versions that the history may lack."""
+    jobs = teams.served.door.store.view._state.jobs
+    job = jobs[teams.call("root", f"GET {path}")["id"]]
+    version = job.version + missing_versions
+    jobs[job.id] = replace(job, secret_holders=None, version=version, upgraded_version=version)
+
+
+def test_only_editors_from_before_an_upgrade_move_a_secret_until_it_is_replaced(teams):
+    path, users = install_as_olga(teams, "upgraded"), ("olga", "ann", "adam")
+    teams.call("adam", f"PATCH {path}", description="before")
+    as_if_upgraded(teams, path)
+    teams.call("ann", f"PATCH {path}", webhook={"headers": {"X-Edited": "after"}})
+    assert movers(teams, path, users) == {"olga", "adam"}
+    for token, allowed in (("first", set(users)), ("second", {"ann"})):
+        teams.call("ann", f"POST {path}/template/upgrade", values={"token": token})
+        assert movers(teams, path, users) == allowed
+
+
+def test_nobody_is_ruled_out_if_the_history_lacks_a_version_from_before_an_upgrade(teams):
+    path = install_as_olga(teams, "incomplete")
+    as_if_upgraded(teams, path, missing_versions=1)
+    assert movers(teams, path) == {"olga", "ann"}
+
+
+def test_a_user_moves_their_secret_with_any_of_their_keys(teams):
+    path = install_as_olga(teams, "two-keys")
+    teams.keys["laptop"] = teams.call("root", "POST keys", name="laptop", owner="olga")["secret"]
+    assert movers(teams, path, ["laptop"]) == {"laptop"}
+
+
+@pytest.mark.parametrize(("ending", "holder"), [("rollback", "olga"), ("promote", "ann")])
+def test_the_secret_that_a_canary_leaves_keeps_its_holder(teams, ending, holder):
+    path = install_as_olga(teams, f"canary-{ending}")
+    changes = {"webhook": {"auth": {"type": "bearer", "token": "second"}}}
+    teams.call("ann", f"POST {path}/canary", changes=changes)
+    teams.call("ann", f"POST {path}/canary/{ending}")
+    assert movers(teams, path) == {holder}
+
+
+def test_a_secret_that_is_a_query_moves_only_with_a_user_who_entered_all_of_it(teams):
+    template = {
+        "name": "signed",
+        "category": "integration",
+        "version": "1.0.0",
+        "title": "Signed request",
+        "description": "Calls a signed URL.",
+        "variables": {
+            "base": {"type": "url", "required": True},
+            "query": {"type": "secret", "required": True},
+        },
+        "job": {"name": "signed", **JOB, "webhook": {"url": "{{base}}/run?sig={{query}}"}},
+    }
+    teams.run("root", "template publish -f - -n shop", json.dumps(template))
+    install = "POST templates/integration/signed/install?namespace=shop"
+    teams.call("olga", install, values={"base": URL, "query": "one"}, **SHOP)
+    for user, query, allowed in (
+        ("ann", "sig=***&day=1", {"olga"}),
+        ("ann", "sig=***&token=two", set()),
+        ("olga", "sig=one&token=two", {"olga"}),
+    ):
+        teams.call(user, "PATCH jobs/shop/signed", webhook={"url": f"{URL}/run?{query}"})
+        assert movers(teams, "jobs/shop/signed", variable="base") == allowed
+
+
+def test_a_new_secret_that_loses_a_conflict_does_not_move_the_stored_one(teams):
+    values = {"jenkins_url": URL, "jenkins_job": "build", "username": "olga", "api_token": "first"}
+    path = install_as_olga(teams, "conflict", "integration/jenkins-build", **values)
+    teams.call("ann", f"PATCH {path}", webhook={"auth": {"username": "ann"}})
+    upgrade = f"POST {path}/template/upgrade"
+    moved = {"jenkins_url": "http://127.0.0.2:9", "api_token": "second"}
+    teams.call("ann", upgrade, 409, values=moved)
+    teams.call("ann", upgrade, 400, values=moved, resolve={"*": "mine"})
+    teams.call("ann", upgrade, values=moved, resolve={"*": "theirs"})
 
 
 def test_a_new_key_with_the_name_of_an_author_cannot_move_their_secret(teams):
