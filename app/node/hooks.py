@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from app.writes.jobs import CheckJobs
+from app.writes.jobs import CheckJobs, FindSecretHolders, JobWrite
 from app.writes.resources import CheckHolds, Confirm
 from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.history.readable import Readable
-from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job import Document, Job, JobSpec, SecretHolder
 from engine.model.kinds import ValidatedResource
 from engine.model.resource import Resource
 from engine.state.view import View
@@ -25,6 +25,7 @@ class NodeHooks:
     Attributes:
         protocols: dispatcher factories, by protocol name.
         job_checks: validate jobs before they are saved. They may block.
+        secret_holders: determines who has entered the secrets of a job from a template.
         resource_checks: check that what resources need outside the Raft log exists.
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
@@ -41,6 +42,7 @@ class NodeHooks:
     def __init__(self) -> None:
         self.protocols: dict[str, MakeDispatcher] = {}
         self.job_checks: list[CheckJobs] = []
+        self.secret_holders: FindSecretHolders = lambda _: None
         self.resource_checks: list[Confirm] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}
@@ -65,6 +67,9 @@ class NodeHooks:
     def check_jobs(self, jobs: Sequence[tuple[JobSpec, bool]]) -> None:
         for check in self.job_checks:
             check(jobs)
+
+    def find_secret_holders(self, write: JobWrite) -> tuple[SecretHolder, ...] | None:
+        return self.secret_holders(write)
 
     async def check_resources(self, documents: Sequence[ValidatedResource]) -> None:
         for check in self.resource_checks:

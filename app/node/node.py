@@ -231,6 +231,7 @@ class Node:
             is_held=lambda: self._standby.is_held,
             on_forbidden=on_forbidden(replication.attempts.note),
             check_jobs=self._hooks.check_jobs,
+            secret_holders=self._hooks.find_secret_holders,
             confirm=self._hooks.check_resources,
             check_holds=self._hooks.check_holds,
         )

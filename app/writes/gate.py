@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from app.node.keyring import Keyring
 from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
 from app.writes.fire_times import FireTimes
-from app.writes.jobs import CheckJobs, Jobs
+from app.writes.jobs import CheckJobs, FindSecretHolders, Jobs
 from app.writes.level import ClusterLevel
 from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
@@ -71,6 +71,7 @@ class Gate:
         is_held: Callable[[], bool] = lambda: False,
         on_forbidden: OnForbidden = lambda *_: None,
         check_jobs: CheckJobs = lambda _: None,
+        secret_holders: FindSecretHolders = lambda _: None,
         confirm: Confirm = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
         find_history: FindHistory = lambda _: ResourceHistory([], None),
@@ -86,7 +87,15 @@ class Gate:
         self.proposer = proposer = Proposer(store, level, is_held, on_forbidden, keyring.ready)
         self.policies = policies = Policies(view, clock)
         self.jobs = Jobs(
-            proposer, view, self.fires, level, policies, clock, defaults or Defaults(), check_jobs
+            proposer,
+            view,
+            self.fires,
+            level,
+            policies,
+            clock,
+            defaults or Defaults(),
+            check_jobs,
+            secret_holders,
         )
         self.versions = Versions(self.jobs, view, find_version, find_history)
         self.executions = Executions(

@@ -22,7 +22,7 @@ from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
-from engine.guard.caller import Caller, person_behind
+from engine.guard.caller import Caller
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.declared_inputs import looks_like_declaration
@@ -48,6 +48,20 @@ CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
 """Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
 
 
+class JobWrite(NamedTuple):
+    """A job's new `spec`, with who wrote it and how. `entered` is as in `Jobs.update`."""
+
+    actor: str
+    before: Job | None
+    spec: JobSpec
+    document: Mapping[str, Any]
+    entered: Mapping[str, str] | None = None
+
+
+FindSecretHolders = Callable[[JobWrite], tuple[SecretHolder, ...] | None]
+"""Function that returns a job's secret holders if a write changes them. It may block."""
+
+
 class ReplicatedJobData(NamedTuple):
     """The data, other than its document, that a job shares with its copies in other regions."""
 
@@ -70,6 +84,7 @@ class Jobs:
         clock: provides the timestamps for dry runs.
         defaults: the values for fields that a job's document omits.
         check: validates jobs with plugins. Do not call it in a thread that others wait for.
+        secret_holders: determines who has entered the secrets of a job from a template.
     """
 
     def __init__(
@@ -82,6 +97,7 @@ class Jobs:
         clock: Clock,
         defaults: Defaults,
         check: CheckJobs = lambda _: None,
+        secret_holders: FindSecretHolders = lambda _: None,
     ):
         self._proposer = proposer
         self._view = view
@@ -91,6 +107,7 @@ class Jobs:
         self._clock = clock
         self.defaults = defaults
         self._check = check
+        self._secret_holders = secret_holders
 
     async def create(
         self,
@@ -190,7 +207,8 @@ class Jobs:
         review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
         holders = None
         if self._records_holders(job.spec) or self._records_holders(spec):
-            holders = await asyncio.to_thread(self._holders, actor, job, spec, document, entered)
+            write = JobWrite(actor, job, spec, document, entered)
+            holders = await asyncio.to_thread(self._secret_holders, write)
 
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
@@ -247,22 +265,6 @@ class Jobs:
     def _records_holders(self, spec: JobSpec) -> bool:
         is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
         return is_template_request and self._level.rules.records_secret_holders
-
-    def _holders(
-        self,
-        actor: str,
-        job: Job | None,
-        spec: JobSpec,
-        document: Mapping[str, Any],
-        entered: Mapping[str, str] | None = None,
-    ) -> tuple[SecretHolder, ...] | None:
-        """Return a job's new secret holders, if a write changes them. This loads the templates."""
-        from app.features.templates.secret_holders import holders_after, secrets_in
-
-        if entered is None:
-            entered = secrets_in(self._view, spec, document)
-        user = person_behind(self._view.resource, actor) or str(actor)
-        return holders_after(self._view, job, spec, user, entered)
 
     def _as_move(self, command: UpdateJob, job: Job) -> UpdateJob:
         """Make an edit move the pending fire time. A trial begins with the period after that."""
@@ -491,7 +493,7 @@ class Jobs:
                 review = self._review(actor, None, spec, identity if shared else None)
                 new = self._new(identity, spec, enabled, ping_key, review)
                 if self._records_holders(spec):
-                    holders = self._holders(actor, None, spec, document)
+                    holders = self._secret_holders(JobWrite(actor, None, spec, document))
                     new = structs.replace(new, secret_holders=holders)
                 news.append(new)
             except InvalidDocument as error:

@@ -9,6 +9,7 @@ FEATURE = Feature(
         Routes("publish_api:router", under=("/api/v1/templates",)),
         Routes("upgrade_api:router", under=("/api/v1/jobs/*/template",)),
     ),
+    setup="wiring:setup",
     commands=(Command("template", "cli:app", Heading.BUILD),),
     pages=("marketplace", "installed", "template", "upgrade"),
 )

@@ -13,6 +13,8 @@ from app.features.templates.marketplace import (
     template_instance,
     unredacted_webhook,
 )
+from app.writes.jobs import JobWrite
+from engine.guard.caller import person_behind
 from engine.model.credentials.redaction import is_secret_reference, redacted_url, revealed_url
 from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.short_form import with_full_target
@@ -37,13 +39,11 @@ def holders_of(view: View, job: Job) -> tuple[SecretHolder, ...]:
     )
 
 
-def holders_after(
-    view: View, job: Job | None, spec: JobSpec, user: str, entered: Mapping[str, Any]
-) -> tuple[SecretHolder, ...] | None:
-    """Return the holders after a user saves `spec`, or None if the record stays as it is.
-
-    `entered` has the values of the template's variables as that user wrote them.
-    """
+def holders_after(view: View, write: JobWrite) -> tuple[SecretHolder, ...] | None:
+    """Return a job's secret holders after a write, or None if the record stays as it is."""
+    job, spec = write.before, write.spec
+    user = person_behind(view.resource, write.actor) or str(write.actor)
+    entered = secrets_in(view, spec, write.document) if write.entered is None else write.entered
     earlier = holders_of(view, job) if job else ()
     before, after = _stored_secrets(view, job.spec) if job else {}, _stored_secrets(view, spec)
     holders = list(earlier)
