@@ -1,4 +1,4 @@
-"""Records who has entered each secret of a job that was created from a template."""
+"""Records who has entered a template job's secrets, and so may send them to another server."""
 
 from __future__ import annotations
 
@@ -14,53 +14,76 @@ from app.features.templates.marketplace import (
     unredacted_webhook,
 )
 from app.writes.jobs import JobWrite
-from engine.guard.caller import person_behind
+from engine.guard.caller import access_of, person_behind
+from engine.guard.need import Need
 from engine.model.credentials.redaction import is_secret_reference, redacted_url, revealed_url
+from engine.model.jobs.document import job_document
 from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.short_form import with_full_target
 from engine.model.templates.template import VariableType
 from engine.model.templates.template_rendering import recover_values
 from engine.state.view import View
 
-EARLIER_EDITORS: Final = ""
-"""Stands for the users who saved a job before its secret holders were recorded."""
+EVERY_USER: Final = ""
+"""The holder of a secret from an earlier release, which did not record who entered it."""
+FORMER_HOLDERS_MAX: Final = 100
+"""The most holders of replaced secrets that a job keeps, in case those secrets are restored."""
 
 
-def digest_of(secret: str) -> str:
-    return sha256(secret.encode()).hexdigest()
-
-
-def holders_of(view: View, job: Job) -> tuple[SecretHolder, ...]:
-    if job.secret_holders is not None:
-        return job.secret_holders
-    secrets = _stored_secrets(view, job.spec).values()
-    return tuple(
-        SecretHolder(digest=digest_of(text), entered_by=EARLIER_EDITORS) for text in secrets
+def may_move_secret(view: View, job: Job, actor: str, secret: str) -> bool:
+    """Return whether a caller has entered a secret, can see it, or could take it from a backup."""
+    users = _users_holding(_holders_of(view, job), secret)
+    return (
+        EVERY_USER in users
+        or _user_of(view, actor) in users
+        or secret in _secrets_in(view, job.spec, job_document(job)).values()
+        or access_of(actor).permits(Need("admin:cluster"), actor)
     )
 
 
 def holders_after(view: View, write: JobWrite) -> tuple[SecretHolder, ...] | None:
     """Return a job's secret holders after a write, or None if the record stays as it is."""
     job, spec = write.before, write.spec
-    user = person_behind(view.resource, write.actor) or str(write.actor)
-    entered = secrets_in(view, spec, write.document) if write.entered is None else write.entered
-    earlier = holders_of(view, job) if job else ()
-    before, after = _stored_secrets(view, job.spec) if job else {}, _stored_secrets(view, spec)
-    holders = list(earlier)
-    if before and before != after:  # a canary's rollback may bring the former secrets back
-        digests = set(map(digest_of, (*before.values(), *after.values())))
-        holders = [holder for holder in earlier if holder.digest in digests]
-    keeps_credentials = job is None or _keeps_credentials(job.spec, spec)
+    entered = _secrets_in(view, spec, write.document) if write.entered is None else write.entered
+    earlier = _holders_of(view, job) if job else ()
+    before = _stored_secrets(view, job.spec) if job else {}
+    after = _stored_secrets(view, spec)
+    in_kept_url = _secrets_in_kept_url(view, job.spec, spec) if job else {}
+    current = []
     for name, secret in after.items():
-        users = [user] if entered.get(name) == secret else []
-        if keeps_credentials and name in before:  # only a visible part of it can have changed
-            users += [each.entered_by for each in earlier if each.digest == digest_of(before[name])]
-        holders += [SecretHolder(digest=digest_of(secret), entered_by=each) for each in users]
-    record = tuple(dict.fromkeys(holders))
-    return None if record == earlier and keeps_credentials else record
+        users = _users_holding(earlier, secret)
+        if name in in_kept_url:  # it is recovered together with visible parameters that follow it
+            users += _users_holding(earlier, in_kept_url[name])
+        if entered.get(name) == secret:
+            users.append(_user_of(view, write.actor))
+        current += [SecretHolder(digest=_digest(secret), entered_by=user) for user in users]
+    if before == after and set(current) <= set(earlier):
+        return None
+    former = [holder for holder in earlier if holder not in current]
+    return (*former[-FORMER_HOLDERS_MAX:], *dict.fromkeys(current))
 
 
-def secrets_in(view: View, spec: JobSpec, document: Mapping[str, Any]) -> dict[str, str]:
+def _user_of(view: View, actor: str) -> str:
+    return person_behind(view.resource, actor) or str(actor)
+
+
+def _digest(secret: str) -> str:
+    return sha256(secret.encode()).hexdigest()
+
+
+def _holders_of(view: View, job: Job) -> tuple[SecretHolder, ...]:
+    if job.secret_holders is not None:
+        return job.secret_holders
+    secrets = _stored_secrets(view, job.spec).values()
+    return tuple(SecretHolder(digest=_digest(text), entered_by=EVERY_USER) for text in secrets)
+
+
+def _users_holding(holders: tuple[SecretHolder, ...], secret: str) -> list[str]:
+    digest = _digest(secret)
+    return [holder.entered_by for holder in holders if holder.digest == digest]
+
+
+def _secrets_in(view: View, spec: JobSpec, document: Mapping[str, Any]) -> dict[str, str]:
     """Return the secrets in the request of a job's document, by the name of their variable."""
     instance = template_instance(unsaved_job(spec), by_name(catalogue(view.templates())))
     entry = instance.catalog_entry if instance else None
@@ -78,15 +101,17 @@ def secrets_in(view: View, spec: JobSpec, document: Mapping[str, Any]) -> dict[s
 
 
 def _stored_secrets(view: View, spec: JobSpec) -> dict[str, str]:
-    return secrets_in(view, spec, {"webhook": unredacted_webhook(spec.webhook)})
+    return _secrets_in(view, spec, {"webhook": unredacted_webhook(spec.webhook)})
 
 
-def _keeps_credentials(before: JobSpec, after: JobSpec) -> bool:
-    """Return whether an edit changes neither the template nor anything that may be hidden."""
-    old, new = before.webhook, after.webhook
-    return (
+def _secrets_in_kept_url(view: View, before: JobSpec, after: JobSpec) -> dict[str, str]:
+    """Return the former URL's secrets, if an edit keeps the template and the URL's hidden parts."""
+    old, new = before.webhook.url, after.webhook.url
+    is_kept = (
         before.namespace == after.namespace
         and all(before.tags.get(tag) == after.tags.get(tag) for tag in (TEMPLATE_TAG, VERSION_TAG))
-        and (old.headers, old.auth) == (new.headers, new.auth)
-        and revealed_url(redacted_url(new.url), old.url)[0] == new.url
+        and revealed_url(redacted_url(new), old)[0] == new
     )
+    names = _secrets_in(view, after, {"url": new}) if is_kept else {}
+    former = _secrets_in(view, before, {"url": old})
+    return {name: secret for name, secret in former.items() if name in names}

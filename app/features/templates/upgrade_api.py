@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from fastapi import Depends
@@ -26,7 +27,7 @@ from app.features.templates.schemas import (
     TemplateUpgrade,
     UpgradeRequest,
 )
-from app.features.templates.secret_access import secret_permission
+from app.features.templates.secret_holders import may_move_secret
 from app.features.templates.upgrade import (
     UpgradePlan,
     plan_upgrade,
@@ -98,7 +99,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpg
         services.gate.jobs.defaults,
         unset=unset,
         adopt_edits=adopt_edits,
-        may_move_secret=await secret_permission(services, job, actor),
+        may_move_secret=partial(may_move_secret, services.context.view, job, actor),
     )
     if dry_run:
         would = await _preview_upgrade(services, plan, job, actor)

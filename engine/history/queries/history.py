@@ -130,11 +130,6 @@ class Queries(RunQueries):
             for row in rows
         ]
 
-    def version_authors(self, job_id: JobId, last: int) -> list[tuple[str, Instant]]:
-        """Return who saved each version of a job up to `last`, and when."""
-        rows = fetch_all(self._history, sql("versions"), {"job_id": job_id, "version": None})
-        return [(author, at) for _, version, _, at, author, _ in rows if version <= last]
-
     def attention(
         self, window_us: int, now_us: Instant, failures_of: Callable[[JobId], int]
     ) -> list[Document]:

@@ -523,7 +523,7 @@ class Job(Value, frozen=True, kw_only=True):
     is_last_in_namespace: bool = False
     """Marks the former version with which open runs finish after the job has moved."""
     secret_holders: tuple[SecretHolder, ...] | None = None
-    """Who entered the secrets of the job's template, or None if that was never recorded."""
+    """The users who entered the secrets of the job's template, or None if that is unknown."""
 
     @property
     def max_wait_us(self) -> int | None:

@@ -72,7 +72,7 @@ def _level_of_write(write: NewJob | UpdateJob, *, is_shared: bool) -> tuple[int,
         (SHARED, is_shared),
         (PING_KEYS, write.ping_key),
         (REVIEWS, write.review),
-        (SECRET_HOLDERS, write.secret_holders),
+        (SECRET_HOLDERS, write.secret_holders is not None),
     )
     return max([level_needed_by(write.spec), *(level for level, is_used in features if is_used)])
 

@@ -239,29 +239,28 @@ def test_a_user_who_enters_the_same_secret_again_may_move_it_too(teams, way):
     assert way == "form" or teams.call("ann", f"GET {path}")["version"] == 1
 
 
-def as_if_upgraded(teams, path, missing_versions=0):
-    """Make a job look as an earlier release left it, with versions that the history may lack."""
-    jobs = teams.served.door.store.view._state.jobs
-    job = jobs[teams.call("root", f"GET {path}")["id"]]
-    version = job.version + missing_versions
-    jobs[job.id] = replace(job, secret_holders=None, version=version, upgraded_version=version)
-
-
-def test_only_editors_from_before_an_upgrade_move_a_secret_until_it_is_replaced(teams):
-    path, users = install_as_olga(teams, "upgraded"), ("olga", "ann", "adam")
-    teams.call("adam", f"PATCH {path}", description="before")
-    as_if_upgraded(teams, path)
-    teams.call("ann", f"PATCH {path}", webhook={"headers": {"X-Edited": "after"}})
-    assert movers(teams, path, users) == {"olga", "adam"}
-    for token, allowed in (("first", set(users)), ("second", {"ann"})):
+def test_a_secret_from_an_earlier_release_is_protected_once_it_is_replaced(teams):
+    path = install_as_olga(teams, "upgraded")
+    jobs, job_id = teams.served.door.store.view._state.jobs, teams.call("ann", f"GET {path}")["id"]
+    jobs[job_id] = replace(jobs[job_id], secret_holders=None)
+    for token, allowed in (("first", {"olga", "ann"}), ("second", {"ann"})):
         teams.call("ann", f"POST {path}/template/upgrade", values={"token": token})
-        assert movers(teams, path, users) == allowed
+        assert movers(teams, path) == allowed
 
 
-def test_nobody_is_ruled_out_if_the_history_lacks_a_version_from_before_an_upgrade(teams):
-    path = install_as_olga(teams, "incomplete")
-    as_if_upgraded(teams, path, missing_versions=1)
-    assert movers(teams, path) == {"olga", "ann"}
+def test_a_restored_secret_has_its_former_holders(teams):
+    path = install_as_olga(teams, "restored")
+    for token, allowed in (("second", {"ann"}), ("third", {"ann"}), ("first", {"olga", "ann"})):
+        teams.call("ann", f"POST {path}/template/upgrade", values={"token": token})
+        assert movers(teams, path) == allowed
+
+
+def test_the_tags_of_a_template_do_not_release_the_secret_of_another_job(teams):
+    job = teams.call("olga", f"GET {install_as_olga(teams, 'tagged')}")
+    webhook = job["webhook"] | {"auth": {"type": "bearer", "token": "private"}}
+    teams.call("olga", "POST jobs", name="untagged", schedule="@daily", webhook=webhook, **SHOP)
+    teams.call("ann", "PATCH jobs/shop/untagged", tags=job["tags"])
+    assert not movers(teams, "jobs/shop/untagged", ["ann"])
 
 
 def test_a_user_moves_their_secret_with_any_of_their_keys(teams):
@@ -300,7 +299,8 @@ def test_a_secret_that_is_a_query_moves_only_with_a_user_who_entered_all_of_it(t
         ("ann", "sig=***&token=two", set()),
         ("olga", "sig=one&token=two", {"olga"}),
     ):
-        teams.call(user, "PATCH jobs/shop/signed", webhook={"url": f"{URL}/run?{query}"})
+        webhook = {"url": f"{URL}/run?{query}", "headers": {"X-Editor": user}}
+        teams.call(user, "PATCH jobs/shop/signed", webhook=webhook)
         assert movers(teams, "jobs/shop/signed", variable="base") == allowed
 
 
