@@ -206,7 +206,7 @@ class Jobs:
 
         review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
         holders = None
-        if self._records_holders(job.spec) or self._records_holders(spec):
+        if job.secret_holders or self._records_holders(job.spec) or self._records_holders(spec):
             write = JobWrite(actor, job, spec, document, entered)
             holders = await asyncio.to_thread(self._secret_holders, write)
 

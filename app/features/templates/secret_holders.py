@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any, Final
+from urllib.parse import parse_qsl
 
 from app.features.templates.marketplace import (
     VERSION_TAG,
@@ -16,7 +18,13 @@ from app.features.templates.marketplace import (
 from app.writes.jobs import JobWrite
 from engine.guard.caller import access_of, person_behind
 from engine.guard.need import Need
-from engine.model.credentials.redaction import is_secret_reference, redacted_url, revealed_url
+from engine.model.credentials.redaction import (
+    HIDDEN,
+    is_secret_reference,
+    is_sensitive,
+    redacted_url,
+    revealed_url,
+)
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.short_form import with_full_target
@@ -57,6 +65,10 @@ def holders_after(view: View, write: JobWrite) -> tuple[SecretHolder, ...] | Non
         if entered.get(name) == secret:
             users.append(_user_of(view, write.actor))
         current += [SecretHolder(digest=_digest(secret), entered_by=user) for user in users]
+    if not after and earlier and write.entered is None:  # the job may get its template back
+        user = _user_of(view, write.actor)
+        written = _credentials_in(write.document)
+        current = [SecretHolder(digest=_digest(text), entered_by=user) for text in written]
     if before == after and set(current) <= set(earlier):
         return None
     former = [holder for holder in earlier if holder not in current]
@@ -90,14 +102,27 @@ def _secrets_in(view: View, spec: JobSpec, document: Mapping[str, Any]) -> dict[
     template = entry.version(spec.tags.get(VERSION_TAG, "")) if entry else None
     if template is None:
         return {}
-    fields = with_full_target(document)
-    webhook = fields.get("webhook") or (fields.get("dispatch") or {}).get("http")
     names = {each.name for each in template.variables if each.type is VariableType.SECRET}
     return {
         name: text
-        for name, text in recover_values(template, {"webhook": webhook}).items()
+        for name, text in recover_values(template, {"webhook": _webhook_of(document)}).items()
         if name in names and text and not is_secret_reference(text)
     }
+
+
+def _webhook_of(document: Mapping[str, Any]) -> Mapping[str, Any]:
+    fields = with_full_target(document)
+    return fields.get("webhook") or (fields.get("dispatch") or {}).get("http") or {}
+
+
+def _credentials_in(document: Mapping[str, Any]) -> list[str]:
+    """Return the texts in a job's request that a template could take for a secret."""
+    webhook = _webhook_of(document)
+    query = str(webhook.get("url")).partition("?")[2]
+    fields = dict(parse_qsl(query)) | (webhook.get("headers") or {}) | (webhook.get("auth") or {})
+    values = [str(value) for name, value in fields.items() if is_sensitive(str(name))]
+    without_scheme = [re.split("[ =]", value, maxsplit=1)[-1] for value in values]
+    return [text for text in (*values, *without_scheme) if text != HIDDEN]
 
 
 def _stored_secrets(view: View, spec: JobSpec) -> dict[str, str]:

@@ -255,6 +255,15 @@ def test_a_restored_secret_has_its_former_holders(teams):
         assert movers(teams, path) == allowed
 
 
+def test_a_secret_that_was_entered_without_the_template_counts_once_that_is_back(teams):
+    path = install_as_olga(teams, "detached")
+    tags = teams.call("ann", f"GET {path}")["tags"]
+    assert not teams.call("ann", f"PATCH {path}", tags=dict.fromkeys(tags))["tags"]
+    teams.call("ann", f"PATCH {path}", webhook={"auth": {"type": "bearer", "token": "second"}})
+    teams.call("olga", f"PATCH {path}", tags=tags)
+    assert movers(teams, path) == {"ann"}
+
+
 def test_the_tags_of_a_template_do_not_release_the_secret_of_another_job(teams):
     job = teams.call("olga", f"GET {install_as_olga(teams, 'tagged')}")
     webhook = job["webhook"] | {"auth": {"type": "bearer", "token": "private"}}
