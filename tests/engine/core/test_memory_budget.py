@@ -100,6 +100,15 @@ def test_idle_workers_are_killed_first_and_then_those_of_the_largest_team():
     assert killed == [4, 2]
 
 
+def test_a_worker_that_is_killed_just_before_its_query_starts_counts_as_evicted():
+    budget = budget_of({"self": 1900, 1: 100})
+    budget.workers = {1: lambda: None}
+    with budget.reserve("a", QUERY, 0) as reservation:
+        budget._evict()
+        with pytest.raises(LimitExceeded, match="try again"), budget.watch(reservation, 1):
+            raise BrokenPipeError
+
+
 def test_a_lone_team_can_use_nearly_all_of_a_large_node():
     budget = budget_of({"self": 15_500}, a=15_000)  # a snapshot needs a second copy
     budget.setting = 32_768 * MIB
