@@ -201,7 +201,12 @@ class Node:
             config.write_text(json.dumps({"cluster": {"raft": self.settings}}))
             command += ["--config", str(config)]
         with (self.data_dir / "node.log").open("ab") as log:
-            if self.forks and module in FORKABLE and self.source == ROOT:
+            if (
+                self.forks
+                and module in FORKABLE
+                and self.source == ROOT
+                and not self.has_own_session
+            ):
                 self.process = self.forks.start(module, command, log, **self.environment)
             else:
                 command = [sys.executable, "-m", module, *command]
