@@ -192,7 +192,7 @@ class MemoryBudget:
         """
         with self._lock:
             reservation.pid = pid
-            reservation.is_evicted = pid not in self.workers  # it counted as idle until now
+            reservation.is_evicted = pid not in self.workers  # killed while it was still idle
             if not self._is_monitoring:
                 threading.Thread(target=self._monitor, name="memory-budget", daemon=True).start()
                 self._is_monitoring = True

@@ -201,7 +201,7 @@ def plan_upgrade(
             changes = [each for each in changes if each.kind == kind or not _is_target(each)]
     entered = {name: text for name, text in recover_values(new, theirs).items() if name in explicit}
     if explicit and _server_of(mine) != _server_of(merged):
-        # A conflict that the user decides for the job keeps a stored secret despite a new value.
+        # Resolving a conflict with `mine` keeps the stored secret, even if a new one was given.
         is_decided = all(change.kind != "conflict" for change in changes)
         sent = recover_values(new, merged) if is_decided else {}
         kept = {
