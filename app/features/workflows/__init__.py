@@ -7,6 +7,7 @@ FEATURE = Feature(
     routes=(
         Routes("plan_api:router", under=("/api/v1/workflows",)),
         Routes("api:router", under=("/api/v1/workflows",)),
+        Routes("resume_api:router", under=("/api/v1/workflows",)),
     ),
     commands=(Command("workflow", "cli:app", Heading.OPERATE),),
     pages=("workflow",),
