@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
-from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
 from app.writes.fire_times import FireTimes
-from app.writes.job_checks import job_warnings, surprising_fields, why_git_reverts
+from app.writes.job_checks import why_git_reverts
+from app.writes.job_parser import JobParser
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
@@ -25,14 +25,11 @@ from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
-from engine.model.jobs.declared_inputs import looks_like_declaration
-from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.document import Defaults
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
-from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
-from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
+from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
-from engine.model.workflows.workflow import jobs_run_by
 from engine.state.messages.jobs import (
     ApproveJob,
     CreateJobs,
@@ -106,6 +103,7 @@ class Jobs:
         self._policies = policies
         self._clock = clock
         self.defaults = defaults
+        self._parser = JobParser(view, level, defaults)
         self._check = check
         self._secret_holders = secret_holders
 
@@ -139,7 +137,7 @@ class Jobs:
                 self._policies.check_jobs(written)
                 self._check(written)
                 if not dry_run:
-                    self._warn_about_other_jobs([new.spec for new in command.jobs])
+                    self._parser.warn_about_other_jobs([new.spec for new in command.jobs])
             return command
 
         if dry_run:
@@ -183,7 +181,7 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
-        spec, enabled = self._parse(document, job)
+        spec, enabled = self._parser.parse(document, job)
         if shared is None and not is_restored:
             spec = scoped_job(spec, job.spec, actor, document if said is None else said)
         warn_about_reach(self._view, spec)
@@ -213,7 +211,7 @@ class Jobs:
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
             if not dry_run:
-                self._warn_about_other_jobs([spec])
+                self._parser.warn_about_other_jobs([spec])
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
                 warn_about_selectors(self._view, present, renamed, actor)
@@ -290,7 +288,7 @@ class Jobs:
             self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
             self._policies.check_jobs([(job.spec, True)], job)
             self._fires.warn_if_passed(job.spec)
-            self._warn_about_machine(job.spec)
+            self._parser.warn_about_machine(job.spec)
         if enabled != job.enabled and (reason := why_git_reverts(self._view, job, enabled=enabled)):
             add_warning("job", (job.namespace, job.name), "enabled", reason)
 
@@ -366,77 +364,6 @@ class Jobs:
         await self._proposer.decide(delete, actor, request_id)
         return job
 
-    def _parse(
-        self, document: Mapping[str, Any], stored: Job | None = None
-    ) -> tuple[JobSpec, bool]:
-        """Parse a job's document, and warn about inputs and expressions that would be misread."""
-        spec, enabled = parse_job(document, stored, self.defaults)
-        calendar = self._view.calendar(spec.calendar) if spec.calendar else None
-        is_kept = stored and (stored.namespace, stored.spec.calendar) == (
-            spec.namespace,
-            spec.calendar,
-        )
-        if calendar and calendar.namespace and calendar.namespace != spec.namespace and not is_kept:
-            reason = f"{calendar.name} belongs to the namespace {calendar.namespace}"
-            raise InvalidDocument([Problem("calendar", reason, "use a shared calendar, or a copy")])
-        if spec.schedule_seed and not self._level.rules.knows_machines:
-            warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
-            spec = structs.replace(spec, schedule_seed="")
-        if spec.as_cron or spec.mail_output:
-            self._warn_about_machine(spec)
-        for problem in surprising_fields(document, spec, stored):
-            warn(spec, problem)
-        if spec.has_expressions:
-            check_upstream_names(spec)
-        if spec.inputs or spec.is_workflow:
-            from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
-
-            check_new_values(spec, stored.spec if stored else None)
-        for declared in () if spec.inputs else spec.declared_inputs:
-            if looks_like_declaration(declared.default):
-                reason = f"the input {declared.name} has a default that looks like a declaration"
-                hint = "declare inputs in a list, such as [{name: day, type: date}]"
-                warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
-        if spec.catch_up_us and spec.labels and not _limits_worker_waits(spec, stored):
-            reason = "catch_up_window does not limit how long a run waits for a worker"
-            warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
-        if spec.is_workflow or not (stored or spec.has_expressions):
-            return spec, enabled
-        if not self._level.rules.has_run_contexts:
-            spec = structs.replace(spec, has_expressions=False)
-        if not spec.has_expressions and evaluates_expressions(spec, None):
-            reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
-            hint = "once all nodes are upgraded, edit the request or declare inputs"
-            warn(spec, Problem("inputs", reason, hint))
-        elif spec.inputs or (enabled and spec.has_schedule):
-            for name in undeclared_inputs(spec):
-                reason = f"the input {name} is not declared, so runs without it will fail"
-                hint = f"declare it, or write {ESCAPED_MARK} to send the expression as text"
-                warn(spec, Problem(f"inputs.{name}", reason, hint))
-        return spec, enabled
-
-    def _warn_about_other_jobs(self, specs: Sequence[JobSpec]) -> None:
-        """Warn about surprising dependencies, and steps whose job is not stored or in `specs`.
-
-        It is not an error, because a script may create the job after the workflow. Dry runs skip
-        this check, because `apply` validates its documents one at a time.
-        """
-        saved = {f"{spec.namespace}/{spec.name}": spec for spec in specs}
-        for spec in specs:
-            for name in spec.depends_on:
-                upstream = saved.get(name) or ((job := self._view.job(name)) and job.spec)
-                if upstream and upstream.namespace == spec.namespace:  # others may be hidden
-                    for problem in dependency_warnings(self._view, spec, upstream):
-                        warn(spec, problem)
-            for name in sorted(jobs_run_by(spec) - saved.keys()):
-                if self._view.job(name) is None:
-                    reason = f"a step runs {name}, which does not exist"
-                    warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
-
-    def _warn_about_machine(self, spec: JobSpec) -> None:
-        for field, text in job_warnings(self._view, spec, self.defaults.machine):
-            add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import
-
     def _was_accepted(self, request_id: str) -> bool:
         """Return whether a request was already accepted, in which case its result still stands."""
         return self._proposer.earlier_result(request_id) is not None
@@ -478,7 +405,7 @@ class Jobs:
         news, problems = [], []
         for position, document in enumerate(documents):
             try:
-                spec, enabled = self._parse(document)
+                spec, enabled = self._parser.parse(document)
                 if shared:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)
@@ -581,8 +508,3 @@ def _with_batch_index(problems: Iterable[Problem], position: int, count: int) ->
     if count == 1:
         return list(problems)
     return [replace(problem, field=f"jobs[{position}].{problem.field}") for problem in problems]
-
-
-def _limits_worker_waits(spec: JobSpec, stored: Job | None) -> bool:
-    job = structs.replace(stored, spec=spec) if stored else unsaved_job(spec)
-    return job.max_wait_us is not None

@@ -1,0 +1,103 @@
+"""Parses job documents for a cluster, and warns about what would surprise their authors."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from msgspec import structs
+
+from app.writes.dependency_warnings import check_upstream_names, dependency_warnings
+from app.writes.job_checks import job_warnings, surprising_fields
+from app.writes.level import ClusterLevel
+from app.writes.policies import add_warning, warn
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.declared_inputs import looks_like_declaration
+from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.job import Job, JobSpec, unsaved_job
+from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
+from engine.model.workflows.workflow import jobs_run_by
+from engine.state.view import View
+
+
+class JobParser:
+    """Checks job documents against the cluster's state and log format level."""
+
+    def __init__(self, view: View, level: ClusterLevel, defaults: Defaults):
+        self._view = view
+        self._level = level
+        self._defaults = defaults
+
+    def parse(self, document: Mapping[str, Any], stored: Job | None = None) -> tuple[JobSpec, bool]:
+        """Parse a job's document, and warn about inputs and expressions that would be misread."""
+        spec, enabled = parse_job(document, stored, self._defaults)
+        calendar = self._view.calendar(spec.calendar) if spec.calendar else None
+        is_kept = stored and (stored.namespace, stored.spec.calendar) == (
+            spec.namespace,
+            spec.calendar,
+        )
+        if calendar and calendar.namespace and calendar.namespace != spec.namespace and not is_kept:
+            reason = f"{calendar.name} belongs to the namespace {calendar.namespace}"
+            raise InvalidDocument([Problem("calendar", reason, "use a shared calendar, or a copy")])
+        if spec.schedule_seed and not self._level.rules.knows_machines:
+            warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
+            spec = structs.replace(spec, schedule_seed="")
+        if spec.as_cron or spec.mail_output:
+            self.warn_about_machine(spec)
+        for problem in surprising_fields(document, spec, stored):
+            warn(spec, problem)
+        if spec.has_expressions:
+            check_upstream_names(spec)
+        if spec.inputs or spec.is_workflow:
+            from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
+
+            check_new_values(spec, stored.spec if stored else None)
+        for declared in () if spec.inputs else spec.declared_inputs:
+            if looks_like_declaration(declared.default):
+                reason = f"the input {declared.name} has a default that looks like a declaration"
+                hint = "declare inputs in a list, such as [{name: day, type: date}]"
+                warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
+        if spec.catch_up_us and spec.labels and not _limits_worker_waits(spec, stored):
+            reason = "catch_up_window does not limit how long a run waits for a worker"
+            warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
+        if spec.is_workflow or not (stored or spec.has_expressions):
+            return spec, enabled
+        if not self._level.rules.has_run_contexts:
+            spec = structs.replace(spec, has_expressions=False)
+        if not spec.has_expressions and evaluates_expressions(spec, None):
+            reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
+            hint = "once all nodes are upgraded, edit the request or declare inputs"
+            warn(spec, Problem("inputs", reason, hint))
+        elif spec.inputs or (enabled and spec.has_schedule):
+            for name in undeclared_inputs(spec):
+                reason = f"the input {name} is not declared, so runs without it will fail"
+                hint = f"declare it, or write {ESCAPED_MARK} to send the expression as text"
+                warn(spec, Problem(f"inputs.{name}", reason, hint))
+        return spec, enabled
+
+    def warn_about_other_jobs(self, specs: Sequence[JobSpec]) -> None:
+        """Warn about surprising dependencies, and steps whose job is not stored or in `specs`.
+
+        It is not an error, because a script may create the job after the workflow. Dry runs skip
+        this check, because `apply` validates its documents one at a time.
+        """
+        saved = {f"{spec.namespace}/{spec.name}": spec for spec in specs}
+        for spec in specs:
+            for name in spec.depends_on:
+                upstream = saved.get(name) or ((job := self._view.job(name)) and job.spec)
+                if upstream and upstream.namespace == spec.namespace:  # others may be hidden
+                    for problem in dependency_warnings(self._view, spec, upstream):
+                        warn(spec, problem)
+            for name in sorted(jobs_run_by(spec) - saved.keys()):
+                if self._view.job(name) is None:
+                    reason = f"a step runs {name}, which does not exist"
+                    warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
+
+    def warn_about_machine(self, spec: JobSpec) -> None:
+        for field, text in job_warnings(self._view, spec, self._defaults.machine):
+            add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import
+
+
+def _limits_worker_waits(spec: JobSpec, stored: Job | None) -> bool:
+    job = structs.replace(stored, spec=spec) if stored else unsaved_job(spec)
+    return job.max_wait_us is not None
