@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import glob
 import hashlib
 import json
 import os
@@ -55,7 +56,9 @@ class Subject:
         self.insert({next(NUMBERS): os.urandom(ITEM_BYTES // 2).hex() for _ in range(items)})
 
     def leftovers(self):
-        return list(self.destination.glob(self.leftover_pattern))
+        # Path.glob fails if a running backup removes a directory during the search.
+        names = glob.glob(self.leftover_pattern, root_dir=self.destination, include_hidden=True)
+        return [self.destination / name for name in names]
 
     def restore(self, command):
         """Run the command that a backup reported, and return the items that it restored."""
