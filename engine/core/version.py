@@ -6,7 +6,7 @@ VERSION = "0.1.4"
 BUILT_US = 1_798_761_600_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 
-LEVEL = 6
+LEVEL = 7
 """The highest log format level that this build supports. See `engine/state/levels.py`."""
 
 RELEASED_LEVEL = 2

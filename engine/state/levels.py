@@ -115,7 +115,7 @@ class Rules:
         self.limits_each_namespace: Final = level >= 5
         self.reserves_worker_names: Final = level >= 5
 
-        # Not released yet.
+        # Release 0.1.4.
         self.groups_anomalies: Final = level >= 6
         self.groups_incidents_by_cause: Final = level >= 6
         self.hands_over_calendar_edits: Final = level >= 6
@@ -134,6 +134,9 @@ class Rules:
         self.records_secret_holders: Final = level >= 6
         self.records_work: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6
+
+        # Not released yet.
+        self.shows_behavior_in_documents: Final = level >= 7
 
 
 @cache
