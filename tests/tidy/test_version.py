@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from packaging.version import Version
 
-from engine.core.version import VERSION
+from engine.core.version import EXTENSIONS_VERSION, VERSION
 from tests.kit.cluster import ROOT
 from tests.kit.releases import FOLDER
 
@@ -41,8 +41,9 @@ def test_the_version_is_later_than_every_recorded_release():
     assert Version(VERSION) > max(map(Version, releases))
 
 
-def test_the_version_satisfies_packages_written_from_earlier_examples():
-    assert VERSION.startswith("0.1."), "third-party packages require chronos-cron>=0.1,<0.2"
+def test_a_node_accepts_packages_written_from_earlier_examples():
+    assert EXTENSIONS_VERSION.startswith("0.1."), "they require chronos-cron>=0.1,<0.2"
+    assert (FOLDER / EXTENSIONS_VERSION / "extensions.json").exists()
 
 
 @pytest.mark.parametrize("program", ["chronos", "chronosctl"])
