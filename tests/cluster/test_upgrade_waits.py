@@ -189,7 +189,7 @@ WAITS = (
     failed_job_step,
     retry_delay_window_and_rate_quota,
 )
-RELEASE_LEVELS = {"0.1.2": 4, "0.1.3": 5}
+RELEASE_LEVELS = {"0.1.2": 4, "0.1.3": 5, "0.1.4": 6}
 
 
 @pytest.fixture(params=RELEASE_LEVELS)

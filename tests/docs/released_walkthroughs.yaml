@@ -55,3 +55,20 @@
       demo load: eventually 'publish +.*success' chronosctl workflow status release
     exits_with_1: [job diff]
     prints: [Every 15 minutes, 3 attempts failed, "0 0-13,15-23 * * *"]
+
+0.1.4:
+  README.md:
+    settings: {dispatcher: {commands: {modes: [host]}}}
+  docs/getting-started/tutorial.md:
+    settings: {dispatcher: {commands: {modes: [host]}}}
+    replace: {--downstream: --downstream --yes}
+    before:
+      event studio capture: eventually 'extract failed' chronosctl event studio capture inbox
+      alert incident list: eventually resolved chronosctl alert incident list
+    exits_with_1: [repair extract --since 1d]
+    prints:
+      - "sort: cannot read: orders.csv: No such file or directory"
+      - 1 failed, 1 blocked
+      - 2 succeeded
+      - Report for 20
+      - "0 0-13,15-23 * * *; 30 14 * * *: run at 14:30 instead of 14:00"

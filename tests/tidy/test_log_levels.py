@@ -3,8 +3,13 @@
 import re
 from pathlib import Path
 
+import pytest
+from packaging.version import Version
+
 from engine.core.version import LEVEL
 from engine.state.levels import rules_at
+from tests.kit.releases import FOLDER, recorded
+from tests.recorders.release.log_level import names_by_level
 
 ROOT = Path(__file__).parents[2]
 TABLE = "engine/state/levels.py"
@@ -16,6 +21,12 @@ SOURCES = {
 COMPARISON = re.compile(r"level(\(\))? [<>]=? (\d|\w*LEVEL)")
 ENCODINGS = {"engine/raft/replica.py", "engine/state/entry.py", "engine/state/snapshot.py"}
 """These choose how to encode an entry or a snapshot, which is not a rule."""
+RELEASES = [
+    path.parent.name
+    for path in sorted(FOLDER.glob("*/commit"))
+    if Version(path.parent.name.partition("-")[0]) >= Version("0.1.4")
+]
+"""The releases that recorded their levels. That of 0.1.4 includes the levels of earlier ones."""
 
 
 def names_used_after(prefix):
@@ -36,3 +47,21 @@ def test_every_difference_is_used_and_applies_at_the_current_level():
 def test_the_state_is_not_asked_about_the_levels_that_it_does_not_store():
     before_level_4 = {name for name, applies in vars(rules_at(3)).items() if applies}
     assert not before_level_4 & names_used_after(r"state\.rules")
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_rules_and_commands_of_a_released_level_never_change(release):
+    levels = recorded(release, "data/levels")
+    highest = max(map(int, levels))
+    assert names_by_level(highest) == levels, (
+        f"Release {release} wrote logs of the levels up to {highest}, which must replay as they "
+        "did. Put new rules and commands in a higher level."
+    )
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_table_does_not_call_a_released_level_unreleased(release):
+    unreleased = SOURCES[TABLE].partition("# Not released yet.")[2]
+    assert set(re.findall(r"level >= (\d+)", unreleased)).isdisjoint(
+        recorded(release, "data/levels")
+    )

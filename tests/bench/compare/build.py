@@ -13,7 +13,7 @@ from pathlib import Path
 from tests.kit.cluster import ROOT
 
 FOLDER = ROOT / "data" / "var" / "bench"
-RELEASE = "0.1.3"
+RELEASE = "0.1.4"
 
 
 def scratch_folder() -> tempfile.TemporaryDirectory[str]:

@@ -91,12 +91,12 @@ def test_inspect_a_backup_in_rclone_and_release_it(tmp_path, s3_url):
         assert max(Counter(arrival.key for arrival in sink.arrivals).values()) == 1
 
 
-@pytest.mark.parametrize("release", ["0.1.2", "0.1.3"])
+@pytest.mark.parametrize("release", ["0.1.2", "0.1.3", "0.1.4"])
 def test_roll_back_an_upgrade(tmp_path, release, monkeypatch):
     with open_site(tmp_path) as site, target() as sink:
         node, second = site.machine("first"), site.machine("second")
         node.source = second.source = check_out(release, tmp_path / "release")
-        if release == "0.1.3":
+        if release != "0.1.2":
             node.init()
         else:  # it has no `chronos init`
             node.scheme = second.scheme = "http"
@@ -120,7 +120,7 @@ def test_roll_back_an_upgrade(tmp_path, release, monkeypatch):
         node.request("POST", "/api/v1/cluster/release", json={"from_now": True})
         wait_for_payments(sink)
         assert max(Counter(arrival.key for arrival in sink.arrivals).values()) == 1
-        if release == "0.1.3":
+        if release != "0.1.2":
             second.join(node.create_token())
         else:
             monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__PEERS", f'["{node.raft}", "{second.raft}"]')

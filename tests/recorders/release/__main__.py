@@ -29,7 +29,8 @@ def record(checkout, name=None):
     # `tests` is a namespace package: test modules that the release lacks come from this checkout.
     paths = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk", ROOT)))
     environment = {k: v for k, v in os.environ.items() if not k.startswith("CHRONOS_")}
-    for module, output in (("interface", folder), ("data", folder / "data")):
+    outputs = {"interface": folder, "data": folder / "data", "log_level": folder / "data"}
+    for module, output in outputs.items():
         command = [checkout / ".venv/bin/python", "-m", f"{__package__}.{module}", output]
         subprocess.run(command, cwd=checkout, env=environment | {"PYTHONPATH": paths}, check=True)
 

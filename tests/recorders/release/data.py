@@ -152,7 +152,9 @@ def _write(recording, output):
 
 
 def _without_owner(member):
-    return member.replace(uid=0, gid=0, uname="", gname="", deep=False)
+    member.uid = member.gid = 0  # Debian 12's Python has no `TarInfo.replace`
+    member.uname = member.gname = ""
+    return member
 
 
 if __name__ == "__main__":
