@@ -18,6 +18,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from app.api.problems import failure
 from app.api.tls import HANDSHAKE_S, NAMES, certificate_names
 from app.api.wire import CapturingConnection
+from app.request_guard.peers import PEER, Peer
 from engine.core.waiting import wait_for_event
 
 IDLE_S: Final = 30
@@ -115,7 +116,7 @@ def connection_limited_protocol(connections_max: int) -> type[H11Protocol]:
                     return
                 next(iter(idle)).close_idle()
             super().connection_made(transport)
-            self.app_state = {**self.app_state}
+            self.app_state = {**self.app_state, PEER: Peer(transport)}
             if names := certificate_names(transport.get_extra_info("ssl_object")):
                 self.app_state[NAMES] = names
             self.conn = CapturingConnection(HEAD_BYTES_MAX, self.app_state, transport.abort)

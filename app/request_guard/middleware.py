@@ -11,6 +11,7 @@ from weakref import WeakKeyDictionary
 from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from app.request_guard.peers import PEER, Peer
 from app.request_guard.rules import (
     FRAMING_HEADERS,
     Policy,
@@ -19,7 +20,6 @@ from app.request_guard.rules import (
     check_request,
     check_user,
 )
-from engine.core.system.socket_owner import peer_uid
 
 POLICY_VIOLATION: Final = 1008
 """The WebSocket close code for a policy violation."""
@@ -33,7 +33,9 @@ def plain_response(rejection: Rejection) -> Response:
 class RequestGuard:
     """ASGI middleware that enforces the request guard's rules and forbids framing.
 
-    It must be outside any middleware that wraps `receive`; otherwise every peer is unidentified.
+    A node's protocol class puts each connection's `Peer` in the scope. The console and the MCP
+    server use uvicorn's own classes, so there the guard must be outside any middleware that wraps
+    `receive`; otherwise every peer is unidentified.
     """
 
     def __init__(
@@ -42,8 +44,7 @@ class RequestGuard:
         self._app = app
         self._policy = policy
         self._render = render
-        self._uids: WeakKeyDictionary[Any, int | None] = WeakKeyDictionary()
-        """The peer's uid for each open connection."""
+        self._peers: WeakKeyDictionary[Any, Peer] = WeakKeyDictionary()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or respond with the reason for refusing it."""
@@ -62,7 +63,7 @@ class RequestGuard:
             scope["path"],
             headers,
             port,
-            partial(self._peer_uid, receive, port),
+            partial(self._peer_uid, scope, receive, port),
         )
 
         def send_unframed(message: Message) -> Awaitable[None]:
@@ -89,21 +90,21 @@ class RequestGuard:
             return {"type": "websocket.disconnect", "code": POLICY_VIOLATION}
         return message
 
-    def _peer_uid(self, receive: Receive, port: int | None) -> int | None:
+    def _peer_uid(self, scope: Scope, receive: Receive, port: int | None) -> int | None:
         """Return the uid that opened the connection; it is looked up once per connection.
 
         `scope["client"]` cannot be used, because uvicorn replaces it with X-Forwarded-For, which
-        any local user can send. ASGI does not expose the socket, so it comes from the uvicorn
-        object to which `receive` is bound.
+        any local user can send.
         """
+        if peer := scope.get("state", {}).get(PEER) or self._uvicorn_peer(receive):
+            return peer.uid
+        # Without a port there is no network connection: the call is from this process.
+        return os.geteuid() if port is None else None
+
+    def _uvicorn_peer(self, receive: Receive) -> Peer | None:
+        """Return the peer of the uvicorn object to which `receive` is bound, if it is."""
         owner: Any = getattr(receive, "__self__", None)
-        transport = getattr(owner, "transport", None)
-        if transport is None:
-            # Without a port there is no network connection: the call is from this process.
-            return os.geteuid() if port is None else None
+        if (transport := getattr(owner, "transport", None)) is None or transport.is_closing():
+            return None
         # The requests of an HTTP connection share `flow`; a WebSocket has only one owner.
-        connection = getattr(owner, "flow", owner)
-        if connection not in self._uids:
-            socket = None if transport.is_closing() else transport.get_extra_info("socket")
-            self._uids[connection] = None if socket is None else peer_uid(socket)
-        return self._uids[connection]
+        return self._peers.setdefault(getattr(owner, "flow", owner), Peer(transport))

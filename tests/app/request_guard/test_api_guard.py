@@ -2,11 +2,14 @@
 
 import os
 from contextlib import asynccontextmanager
+from functools import partial
 
 import httpx
 import pytest
+from opentelemetry import trace
 
 from app.config.load import load_config
+from app.request_guard import peers
 from app.request_guard.middleware import RequestGuard
 from engine.core.errors import InvalidDocument
 from engine.state.messages.cluster import NodeRegistered
@@ -183,6 +186,33 @@ async def test_commands_on_other_cluster_members_restrict_other_users(tmp_path, 
             assert await is_refused(client) == (peer != "runs none")
     finally:
         peer_node.stop()
+
+
+@pytest.mark.parametrize(("uid", "status"), [(os.geteuid(), 201), (OTHER_UID, 403), (None, 403)])
+def test_the_user_is_identified_behind_a_wrapper_of_receive(tmp_path, monkeypatch, uid, status):
+    def wrapped(app):
+        async def call(scope, receive, send):
+            await app(scope, partial(receive), send)
+
+        return call
+
+    if uid != os.geteuid():
+        monkeypatch.setattr(peers, "peer_uid", lambda _: uid)
+    node = ServedNode(tmp_path, load_config(None, {"dispatcher": COMMANDS}), wrapped)
+    try:
+        assert httpx.post(node.url + JOBS, content=JOB).status_code == status
+    finally:
+        node.stop()
+
+
+async def test_fastapi_records_no_telemetry_of_its_own(tmp_path, monkeypatch):
+    class Provider(trace.NoOpTracerProvider):
+        def get_tracer(self, *_, **__):
+            raise AssertionError("FastAPI traces the request")
+
+    monkeypatch.setattr(trace, "get_tracer_provider", Provider)
+    async with api(tmp_path) as client:
+        assert (await client.get(JOBS)).status_code == 200
 
 
 def test_an_unknown_trusted_user_is_a_configuration_error():
