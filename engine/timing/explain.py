@@ -7,6 +7,8 @@ into the canonical grammar.
 
 from __future__ import annotations
 
+import re
+from calendar import monthrange
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -48,6 +50,9 @@ _MONTHS: Final = (
 _WEEKDAYS: Final = tuple(day.title() for day in CRON_WEEKDAYS)
 _NUMBERS: Final = ("first", "second", "third", "fourth", "fifth")
 _TIMES_MAX: Final = 6  # a longer list of clock times is unreadable
+_COMMON_YEAR: Final = 2001
+_ONCE_A_MONTH: Final = re.compile(r"(?:(?:1?\d|2[0-8])w|l(?:-1?\d)?w?) \*|\* \w+(?:#[1-4]|l)")
+"""Matches the special forms of the two day fields that select one day in every month."""
 
 
 class _TimePhrase(NamedTuple):
@@ -159,26 +164,42 @@ def _sentence(parts: list[str]) -> str:
         values_of(parse_set(HOUR, hour)),
     )
     months = values_of(parse_set(MONTH, month))
-    dates = _dates(day, months)
-    weekdays = _weekdays(weekday)
-    in_months = "" if len(months) == 12 else f" in {_join([_MONTHS[m - 1] for m in months])}"
-    if dates and weekdays:
-        if day[0] == "*" or weekday[0] == "*":
-            days = f"{dates}, if that is {_alternatives(weekdays)},"
-        else:
-            days = f"{dates} and {weekdays.ending}"
-        day_phrase = _DayPhrase(days, days)
-    elif dates:
-        day_phrase = _DayPhrase(dates, dates)
-    elif weekdays:
-        day_phrase = weekdays
-    else:
-        day_phrase = _DayPhrase("every day", "")
-    if dates and len(months) != 12 and not weekdays and day.isdigit():
-        in_months = ""  # the date already names the months
+    day_phrase = _days_in_months(day, months, weekday)
     if time_phrase.is_clock:
-        return f"{day_phrase.opening}{in_months}{in_years} {time_phrase.text}"
-    return " ".join(filter(None, [time_phrase.text, day_phrase.ending])) + in_months + in_years
+        return f"{day_phrase.opening}{in_years} {time_phrase.text}"
+    return " ".join(filter(None, [time_phrase.text, day_phrase.ending])) + in_years
+
+
+def _days_in_months(day: str, months: list[int], weekday: str) -> _DayPhrase:
+    """Describe the days on which a schedule fires, with their months unless it fires in all."""
+    opening, ending = _days(day, weekday)
+    if len(months) == 12:
+        return _DayPhrase(opening, ending)
+    names, is_date = [_MONTHS[month - 1] for month in months], day.isdigit() and weekday == "*"
+    is_quarterly = months == [*range(months[0], 13, 3)] and len(months) == 4
+    if is_date and is_quarterly:  # a month that lacks the day is left out
+        is_quarterly = all(int(day) <= monthrange(_COMMON_YEAR, month)[1] for month in months)
+    if is_date and (is_quarterly or len(months) <= 3):
+        dates = f"on {_join([f'{int(day)} {name}' for name in names])}"
+        if is_quarterly:
+            return _DayPhrase(f"quarterly, {dates}", dates)
+        return _DayPhrase(f"every year {dates}", f"every year {dates}")
+    if is_quarterly and _ONCE_A_MONTH.fullmatch(f"{day} {weekday}"):
+        opening = f"quarterly, {opening}"
+    return _DayPhrase(f"{opening} in {_join(names)}", f"{ending} in {_join(names)}".lstrip())
+
+
+def _days(day: str, weekday: str) -> _DayPhrase:
+    """Describe the two day fields. As in cron, either may match unless one starts with `*`."""
+    dates, weekdays = _dates(day), _weekdays(weekday)
+    needs_both = day[0] == "*" or weekday[0] == "*"
+    if dates and weekdays:
+        either = f"{dates} and {weekdays.ending}"
+        days = f"{dates}, if that is {_alternatives(weekdays)}," if needs_both else either
+        return _DayPhrase(days, days)
+    if needs_both and dates:
+        return _DayPhrase(dates, dates)
+    return weekdays if needs_both and weekdays else _DayPhrase("every day", "")
 
 
 def _time_phrase(seconds: list[int], minutes: list[int], hours: list[int]) -> _TimePhrase:
@@ -235,11 +256,9 @@ def _every_minute(minutes: list[int]) -> str:
     return f"every {step} minutes" if step else ""
 
 
-def _dates(text: str, months: list[int]) -> str:
+def _dates(text: str) -> str:
     if text == "*":
         return ""
-    if text.isdigit() and len(months) <= 3:
-        return f"every year on {_join([f'{int(text)} {_MONTHS[m - 1]}' for m in months])}"
     if text.startswith(("*/", f"{DAY.low}-{DAY.high}/")) and "," not in text:
         values = values_of(parse_set(DAY, text))
         if len(values) > _TIMES_MAX:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from random import Random
+
 import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
-from engine.timing.parse import Timing
+from engine.timing.parse import Timing, parse_schedule
 
 
 @pytest.mark.parametrize(
@@ -34,6 +37,25 @@ from engine.timing.parse import Timing
         ("0 2 * * 6,0", "Every Saturday and Sunday at 02:00, UTC"),
         ("@yearly", "Every year on 1 January at 00:00, UTC"),
         ("0 0 1 1,7 *", "Every year on 1 January and 1 July at 00:00, UTC"),
+        (
+            "0 0 1 */3 *",
+            "Quarterly, on 1 January, 1 April, 1 July and 1 October at 00:00, UTC",
+        ),
+        (
+            "0 0 L 3-12/3 *",
+            "Quarterly, on the last day of the month in March, June, September and December at "
+            "00:00, UTC",
+        ),
+        (
+            "0 0 31 */3 *",
+            "On day 31 of the month in January, April, July and October at 00:00, UTC",
+        ),
+        (
+            "0 0 1 1-4 *",
+            "On day 1 of the month in January, February, March and April at 00:00, UTC",
+        ),
+        ("0 0 1-31 * 5", "Every day at 00:00, UTC"),
+        ("0 0 13 * 0-6", "Every day at 00:00, UTC"),
         ("@monthly", "On day 1 of the month at 00:00, UTC"),
         ("0 8 * JAN,MAR MON", "Every Monday in January and March at 08:00, UTC"),
         ("0 0 13 * 5", "On day 13 of the month and on Fridays at 00:00, UTC"),
@@ -123,3 +145,39 @@ def test_every_dialect_reads_as_a_sentence(dialect: str, schedule: str, words: s
 def test_invalid_schedule_raises_an_error() -> None:
     with pytest.raises(InvalidDocument):
         explain(Timing(text="61 * * * *"))
+
+
+def random_field(rng: Random, low: int, high: int, *special: str) -> str:
+    first, last = sorted(rng.sample(range(low, high + 1), 2))
+    listed = ",".join(map(str, rng.sample(range(low, high + 1), rng.randint(2, 6))))
+    step = rng.randint(2, 6)
+    forms = ("*", f"{first}", f"{low}-{high}", f"{first}-{last}", f"*/{step}", listed)
+    return rng.choice([*forms, *forms[:2], f"{first}-{last}/{step}", *special])
+
+
+def test_schedules_with_the_same_description_have_the_same_fire_times(size) -> None:
+    """A description that left out a restriction would also fit a schedule without it."""
+    rng = Random(1)
+    ranges = (
+        (0, 59),
+        (0, 59),
+        (0, 23),
+        (1, 31, "L", "LW", "9W", "L-2"),
+        (1, 12),
+        (0, 6, "1#2", "5L"),
+    )
+    years_us = 8 * 366 * 86_400_000_000
+    for _ in range(size(quick=12, full=200)):
+        fields = [random_field(rng, *limits) for limits in ranges]
+        if rng.random() < 0.5:
+            fields[:3] = "0", "30", "2"
+        fires = {}
+        for index, limits in enumerate(ranges):
+            for other in (fields[index], "*", random_field(rng, *limits)):
+                timing = Timing(text=" ".join([*fields[:index], other, *fields[index + 1 :]]))
+                with suppress(InvalidDocument):  # it never fires
+                    fires.setdefault(explain(timing), set()).add(timing.text)
+        for words, texts in fires.items():
+            schedules = map(parse_schedule, texts if len(texts) > 1 else ())
+            seen = {(s.count(0, years_us), *s.between(0, years_us, 5)) for s in schedules}
+            assert len(seen) <= 1, (words, texts)
