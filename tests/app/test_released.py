@@ -6,9 +6,11 @@ from functools import cache
 
 import msgspec
 import pytest
+from packaging.version import Version
 
 from app.config.load import load_config
 from app.feature import features
+from engine.history.sandbox.added_columns import ADDED_COLUMNS
 from tests.kit import owners
 from tests.kit.cluster import ROOT
 from tests.kit.compatibility import ACCEPTS, RETURNS, breaking_api_changes, breaking_changes
@@ -76,17 +78,20 @@ def test_the_released_interface_still_works(release, part):
     assert [change for change in unintended if not owners.was_deleted(change)] == []
 
 
-def test_no_new_column_makes_a_join_of_released_tables_ambiguous():
-    latest = max(release for release, part in RECORDINGS if part == "tables")
-    released = recorded(latest, "tables")
-    taken = {column for columns in released.values() for column in columns}
-    collisions = {
-        f"{table}.{column}"
-        for table, columns in released.items()
-        for column in current("tables")[table]
-        if column in taken and column not in columns
-    }
-    assert collisions <= {"runs.cause", "step_runs.cause"}  # the sandbox resolves these
+def added_columns(before, after):
+    added = {table: after[table].keys() - columns for table, columns in before.items()}
+    return {table: columns for table, columns in added.items() if columns}
+
+
+def test_no_released_table_gains_a_column():
+    """It would hide the aliases of stored queries. Put new columns in a new view instead."""
+    for release, part in RECORDINGS:
+        if part == "tables" and Version(release.partition("-")[0]) >= Version("0.1.4"):
+            assert added_columns(recorded(release, part), current(part)) == {}
+
+
+def test_the_sandbox_knows_the_columns_that_0_1_4_added():
+    assert added_columns(recorded("0.1.3", "tables"), current("tables")) == ADDED_COLUMNS
 
 
 def test_no_existing_name_is_exempt_as_part_of_a_deleted_feature():

@@ -21,6 +21,11 @@ import orjson
 import pyarrow as pa
 
 from engine.history.export.snapshots import table_paths
+from engine.history.sandbox.added_columns import (
+    NARROW_SCHEMA,
+    contested_names,
+    prefer_other_meanings,
+)
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
 from engine.history.sandbox.parameters import bind_parameters
 from engine.history.sandbox.protocol import QueryRequest
@@ -32,8 +37,6 @@ from engine.history.storage.views import (
     COMPUTED,
     EXPORTED,
     PUBLISHED,
-    RUNS,
-    STEP_RUNS,
     VIEWS,
     VIEWS_WITH_STEPS,
 )
@@ -42,7 +45,6 @@ from engine.model.parameter import quote_literal
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62
 PARALLEL_THREADS: Final = 2
-_VIEWS_OF_RUNS: Final = frozenset({RUNS.name, STEP_RUNS.name})
 
 
 class QueryDatabase(NamedTuple):
@@ -92,6 +94,7 @@ class PublishedTables:
         if self._parallel is None:
             self._parallel = self._connect(self._export_dir, threads=PARALLEL_THREADS)
         cursor = self._parallel.cursor()
+        cursor.execute(f"DROP SCHEMA IF EXISTS {NARROW_SCHEMA} CASCADE")
         cursor.execute("DROP SCHEMA IF EXISTS query CASCADE; CREATE SCHEMA query; USE query")
         return QueryDatabase(cursor, QueryFiles())
 
@@ -136,8 +139,9 @@ class PublishedTables:
                     as_json = f"SELECT to_json(coalesce(list(row), [])) FROM ({rows}) AS row"  # noqa: S608  # trusted SQL
                     ((text,),) = self.trusted.execute(as_json, [text]).fetchall()
                 cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
-            if query.has_unqualified_cause and query.tables & _VIEWS_OF_RUNS:
-                _prefer_other_cause(cursor, query, request)
+            if contested := contested_names(query):
+                values = bind_parameters(query.parameters, request.parameters)
+                prefer_other_meanings(cursor, query, contested, values)
             yield database
 
     def _select(self, name: str, paths: Sequence[Path], locate: Callable[[Path], str]) -> str:
@@ -189,28 +193,6 @@ def tables_read(names: Collection[str], request: QueryRequest) -> set[str]:
 def _exported(names: Collection[str]) -> set[str]:
     sources = {source.name for name in VIEWS.keys() & names for source in VIEWS[name].sources}
     return (sources | set(names)) & EXPORTED.keys()
-
-
-def _prefer_other_cause(
-    cursor: duckdb.DuckDBPyConnection, query: ValidatedQuery, request: QueryRequest
-) -> None:
-    """Remove `cause` from the views of runs if a query is valid without that column.
-
-    Release 0.1.3 lacked it, so its queries use the name for an alias or another table's column.
-    """
-    views = VIEWS_WITH_STEPS if request.has_steps else VIEWS
-
-    def publish(columns: str) -> None:
-        for name in query.tables & _VIEWS_OF_RUNS:
-            rows = f"SELECT {columns} FROM ({views[name].definition})"  # noqa: S608  # trusted SQL
-            cursor.execute(f"CREATE OR REPLACE VIEW {name} AS {rows}")
-
-    publish("* EXCLUDE (cause)")
-    values = bind_parameters(query.parameters, request.parameters)
-    try:
-        cursor.execute(f"EXPLAIN\n{query.sql}" if query.has_plan else query.sql, values)
-    except duckdb.Error:  # any other error is reported when the query runs
-        publish("*")
 
 
 def _json_rows(table: Table) -> str:

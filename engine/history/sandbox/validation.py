@@ -43,6 +43,7 @@ _DISGUISED_WRITE: Final = re.compile(
 )
 """Statements that DuckDB can parse as one of the `QUERY_TYPES`, and that would have no effect."""
 _TABLE_IN_TREE: Final = re.compile(r'"table_name":"(\w+)"')
+_COLUMN_IN_TREE: Final = re.compile(r'"column_names":\["(\w+)"\]')
 _CALL_IN_TREE: Final = re.compile(r'"function_name":"(\w+)"')
 _CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*(?:\(|--|/\*)', re.ASCII)
 """A word before a parenthesis, or before what may be a comment. DuckDB skips Unicode spaces."""
@@ -56,7 +57,8 @@ class ValidatedQuery(NamedTuple):
         lists_tables: whether it may read the catalog, which must then have all tables.
         parameters: the names of its parameters, in lower case.
         has_plan: whether DuckDB can plan it without running any part of it.
-        has_unqualified_cause: whether it may refer to a column `cause` without naming a table.
+        unqualified_names: the names by which it may refer to a column without naming a table.
+        has_natural_join: whether it may join tables by all the columns that they share.
     """
 
     sql: str
@@ -64,7 +66,8 @@ class ValidatedQuery(NamedTuple):
     lists_tables: bool
     parameters: frozenset[str]
     has_plan: bool
-    has_unqualified_cause: bool = False
+    unqualified_names: frozenset[str] = frozenset()
+    has_natural_join: bool = False
 
 
 def sql_error(reason: str, hint: str = _QUERY_HINT) -> InvalidDocument:
@@ -108,15 +111,16 @@ def validate_sql(
         raise sql_error(f"the query reads from {min(refused)}(), which is not allowed", hint)
     words = set(re.findall(r"\w+", text))
     is_exact = has_tree and not calls & _TABLE_MACROS
-    names_cause = '"column_names":["cause"]' in tree if has_tree else "cause" in words
-    joins_by_cause = "natural" in words and not words.isdisjoint(("cause", "run_contexts"))
+    is_natural = "natural" in words
+    names = _COLUMN_IN_TREE.findall(tree) if has_tree and not is_natural else words
     return ValidatedQuery(
         sql,
         frozenset(_TABLE_IN_TREE.findall(tree) if is_exact else words).intersection(published),
         any(map(_CATALOG.fullmatch, words)),
         frozenset(name.lower() for name in parameters),
         has_plan=kind == "SELECT",
-        has_unqualified_cause=names_cause or joins_by_cause,
+        unqualified_names=frozenset(names),
+        has_natural_join=is_natural,
     )
 
 
