@@ -151,3 +151,9 @@ def test_parallel_work_follows_from_the_container(tmp_path, monkeypatch, quota, 
     processors = partial(usable_processors, tmp_path, tmp_path)
     monkeypatch.setattr("engine.core.memory_budget.usable_processors", processors)
     assert MemoryBudget(gib * 1024 * MIB).parallelism == expected
+
+
+def test_a_namespace_may_hold_one_megabyte_on_a_full_node():
+    budget = budget_of({"self": 2048})
+    assert not budget.refusal("a", MIB)
+    assert budget.refusal("a", MIB + 1)

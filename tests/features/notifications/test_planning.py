@@ -34,7 +34,7 @@ from engine.state.messages.executions import (
     TriggerJob,
 )
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
-from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.jobs import DisableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.regions import NoteRegister
@@ -345,6 +345,16 @@ def test_an_objective_is_missed_when_its_error_budget_is_exhausted() -> None:
     )
     story.tallies = {"job_a": (1_100, 11)}
     assert story.round(HOUR) == [("ops", "resolved")]
+
+
+def test_the_objective_of_a_disabled_job_is_not_reported() -> None:
+    story = NotifierScenario("a", "b")
+    story.define("rule", "slo", objective=99.0)
+    story.log.ok(DisableJob(id="job_a"))
+    story.tallies = {"job_a": (100, 50)}
+    assert story.round() + story.round(GROUP_WAIT_US) == []
+    story.tallies |= {"job_b": (100, 50)}
+    assert story.round() + story.round(GROUP_WAIT_US) == OPENED
 
 
 def test_an_open_circuit_is_one_incident_until_the_waiting_runs_succeed() -> None:

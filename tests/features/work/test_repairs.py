@@ -25,6 +25,7 @@ async def run_of(pipeline, job, index=-1):
     return (await pipeline.call(f"work?job={job}"))["work"][index]["execution_id"]
 
 
+@pytest.mark.main_path
 async def test_one_repair_does_each_day_in_order_and_a_second_does_nothing(broken):
     expected = [*NIGHT, "extract/12", "load/12", "report/12"]
     assert await broken.outstanding() == expected
@@ -363,3 +364,27 @@ async def test_a_job_without_dates_is_repeated_after_run_now_only_by_force(pipel
     for force in (False, True):
         await pipeline.repair("dump", force=force)
         assert pipeline.done == ["dump/all"] * force
+
+
+async def test_a_failed_repair_does_not_count_towards_an_automatic_pause(pipeline):
+    await pipeline.add("extract", "0 2 * * *", pause_after_failures=2)
+    pipeline.failing = {"extract/11", "extract/12"}
+    pipeline.run_until("11 09:00")
+    assert states(await pipeline.repair("extract")) == ["failed"]
+    assert not pipeline.view.pauses()
+    pipeline.run_until("12 09:00")
+    assert len(pipeline.view.pauses()) == 1
+
+
+async def test_a_replaced_request_needs_no_repair_but_a_replaced_fire_time_does(pipeline):
+    retries = {"max_attempts": 2, "initial_interval": "5m", "max_interval": "5m"}
+    await pipeline.add("extract", "0,1 2 * * *", concurrency="replace", retry_policy=retries)
+    pipeline.failing = {"extract/first", "extract/11"}  # each is replaced before its retry
+    for day in ("first", "second"):
+        await pipeline.call("jobs/default/extract/trigger", {"inputs": {"day": day}})
+    pipeline.run_until("11 02:00")
+    pipeline.failing.clear()
+    pipeline.run_until("11 09:00")
+    assert pipeline.done == ["extract/second", "extract/11"]
+    repair = await pipeline.repair("extract")
+    assert (states(repair), pipeline.done) == (["succeeded"], ["extract/11"])

@@ -1,0 +1,19 @@
+"""Tests for `chronosctl apply --prune`."""
+
+from engine.model.repository_sync import SyncedResource
+from engine.state.messages.repositories import NoteSync
+
+JOB = "{name: %s, schedule: '@daily', url: 'http://127.0.0.1:9/'}"
+REPOSITORY = "{kind: repository, name: jobs, url: 'https://git.test/jobs.git', enabled: false}"
+
+
+def test_pruning_leaves_the_jobs_that_git_manages(run, served_door):
+    for document in (REPOSITORY, JOB % "synced", JOB % "old"):
+        applied = run("apply", "-f", "-", stdin=document)
+        assert applied.exit_code == 0, applied.output
+    store, synced = served_door.store, {"job/default/synced": SyncedResource(1, "digest")}
+    store.apply(NoteSync(epoch=store.view.epoch, repository="jobs", commit="1", kept=synced))
+
+    pruned = run("apply", "-f", "-", "--prune", "--yes", stdin=JOB % "new")
+    assert pruned.exit_code == 0, pruned.output
+    assert {job.name for job in store.view.jobs()} == {"new", "synced"}
