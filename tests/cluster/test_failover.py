@@ -16,6 +16,7 @@ from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_
 pytestmark = pytest.mark.cluster
 
 
+@pytest.mark.main_path
 def test_no_fire_time_is_missed_or_claimed_twice_when_leaders_die(size, tmp_path: Path) -> None:
     jobs, kills = size(quick=(5, 1), full=(50, 3))
     with target() as sink, cluster(tmp_path, 3) as nodes:

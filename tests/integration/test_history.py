@@ -45,6 +45,7 @@ def open_history(tmp_path: Path) -> Iterator[Open]:
         history.stop()
 
 
+@pytest.mark.main_path
 def test_projected_entries_can_be_read_back(open_history: Open) -> None:
     history = open_history("a")
     for entry in story():

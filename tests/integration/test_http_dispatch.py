@@ -165,6 +165,7 @@ def request(execution: str, *, scheduled_us: int = 1, **fields: Any) -> Request:
     return Request(execution=run, job=job)
 
 
+@pytest.mark.main_path
 def test_request_headers_identify_the_run(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/x"})
     assert (result.outcome, result.status_code, result.response) == ("success", 200, "ok")
@@ -186,6 +187,7 @@ def test_request_headers_identify_the_run(bench: Bench, target: str) -> None:
         ("/200", ["300-399"], AttemptOutcome.FAILED),
     ],
 )
+@pytest.mark.main_path
 def test_success_codes_decide_the_outcome(
     bench: Bench, target: str, path: str, codes: Any, outcome: AttemptOutcome
 ) -> None:

@@ -139,6 +139,7 @@ def test_confirmed_read_goes_through_the_leader(
     assert "NO_LEADER" in alone.output
 
 
+@pytest.mark.main_path
 def test_job_is_enabled_disabled_triggered_and_deleted(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:

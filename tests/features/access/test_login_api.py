@@ -84,6 +84,7 @@ async def is_allowed(client: httpx.AsyncClient, headers: dict[str, str], permiss
     return (await client.get(path, headers=headers)).json()["data"]["allowed"]
 
 
+@pytest.mark.main_path
 async def test_a_person_gets_the_roles_of_their_groups(opened: Opened) -> None:
     _, client = opened
     shown = (await client.get("/auth/provider")).json()["data"]

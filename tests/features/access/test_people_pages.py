@@ -55,6 +55,7 @@ def session_of_new_user(pages: Pages, name: str, role: str) -> str:
     return pages.client.auth.log_in({"user": name, "password": PASSWORD})["token"]
 
 
+@pytest.mark.main_path
 def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(admin: Pages) -> None:
     at = give_access(admin, "bob", "web")
     assert admin.client.teams.read("site")["members"]["bob"] == "developer"

@@ -31,6 +31,7 @@ async def demo(door: Door, client: httpx.AsyncClient) -> Door:
     return door
 
 
+@pytest.mark.main_path
 async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
     demo: Door, client: httpx.AsyncClient
 ) -> None:

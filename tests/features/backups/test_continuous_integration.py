@@ -111,6 +111,7 @@ def hash_of(data_dir: Path, upto: int) -> str:
         history.stop()
 
 
+@pytest.mark.main_path
 async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path) -> None:
     location = tmp_path / "backups"
     async with node_with_backup(tmp_path, place=str(location)) as node:

@@ -165,6 +165,7 @@ async def leader(served: ServedNode, monkeypatch: pytest.MonkeyPatch) -> AsyncIt
         harness.clock.wall += 60 * SECOND_US
 
 
+@pytest.mark.main_path
 async def test_only_runs_that_were_due_during_the_fault_count(leader: Leader) -> None:
     await leader.add_job()
     await leader.start(failed=50)

@@ -152,6 +152,7 @@ async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
         assert not any(map(str.isdigit, str(refused.value))), "it names no size and no day"
 
 
+@pytest.mark.main_path
 async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         short, long = await node.run("short"), await node.run("long")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import httpx
+import pytest
 
 from tests.kit.door import Door
 
@@ -10,6 +11,7 @@ PATH = "/api/v1/comments"
 JOB = {"name": "nightly", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
+@pytest.mark.main_path
 async def test_comment_is_posted_idempotently_and_deleted(client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     body = {"about": "job/default/nightly", "text": "Slow since *Monday*, @bob? ann@example.com"}

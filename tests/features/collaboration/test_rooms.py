@@ -71,6 +71,7 @@ async def _wait_for_text(editor: Editor, text: str) -> bool:
     return False
 
 
+@pytest.mark.main_path
 async def test_read_only_user_can_join_but_not_edit(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:

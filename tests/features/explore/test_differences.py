@@ -8,6 +8,7 @@ from tests.kit.chart_history import ChartHistory
 
 
 @pytest.mark.parametrize("cause", [*CAUSES, None])
+@pytest.mark.main_path
 def test_the_planted_cause_is_first(cause):
     assert first_difference(ChartHistory(), 4, cause) == cause
 

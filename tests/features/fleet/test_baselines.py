@@ -197,6 +197,7 @@ def is_dry_run(scope: Scope) -> bool:
     return b"dry_run" in scope["query_string"]
 
 
+@pytest.mark.main_path
 async def test_edits_have_no_effect_until_they_are_pushed(
     fleet: Fleet, eu: Member, us: Member
 ) -> None:

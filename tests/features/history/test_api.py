@@ -43,6 +43,7 @@ async def count(client, table="executions"):
     return response.json()["data"]["rows"][0][0] if response.is_success else None
 
 
+@pytest.mark.main_path
 async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(door, client):
     await import_runs(door, client, "wrong", 5)
     await import_runs(door, client, "wrong", 2, "billing")

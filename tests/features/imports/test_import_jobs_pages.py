@@ -42,6 +42,7 @@ def test_the_export_command_is_shown_and_an_unreadable_file_is_refused(module_pa
     assert not at.dataframe
 
 
+@pytest.mark.main_path
 def test_items_are_previewed_before_jobs_are_created(module_pages: Pages) -> None:
     client = module_pages.client
     at = upload(module_pages.open(PAGE, source="systemd"), BACKUP + AT_BOOT, "units.txt")

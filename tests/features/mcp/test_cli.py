@@ -178,6 +178,7 @@ def test_tool_descriptions_stay_under_the_size_limit() -> None:
     assert len(json.dumps(written)) < 20_000
 
 
+@pytest.mark.main_path
 def test_a_confirmed_change_is_applied(
     talk: McpSession, rest_client: ApiClient, person: ScriptedUser
 ) -> None:

@@ -39,6 +39,7 @@ async def edit_during_partition(eu: Region, us: Region, eu_patch: Any, us_patch:
     eu.is_cut = us.is_cut = False
 
 
+@pytest.mark.main_path
 async def test_a_job_has_one_id_and_generation_wherever_it_is_edited(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         created = await eu.write("POST", "jobs", job(tags={"team": "data"}))

@@ -62,6 +62,7 @@ async def test_a_workbook_has_all_rows_and_a_page_counts_them(api, client):
     assert "add a LIMIT" in (await client.get("/api/v1/reports/default/huge?format=csv")).text
 
 
+@pytest.mark.main_path
 async def test_built_in_totals_follow_the_given_period(api):
     period = {"since": api.noon(20), "until": api.noon(10)}
     result = await api("queries/weekly-totals/run", {"parameters": period})

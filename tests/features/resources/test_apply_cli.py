@@ -159,6 +159,7 @@ def test_a_change_can_be_told_from_an_error(run, words, usual):
     assert send(run, *detailed, documents=[job("a")]).exit_code == 0
 
 
+@pytest.mark.main_path
 def test_what_is_read_can_be_applied_without_a_change(run):
     documents = [
         job("a"),

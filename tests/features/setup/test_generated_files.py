@@ -32,6 +32,7 @@ def load(data_dir, **cluster):
     return load_config(flags={"cluster": {"data_dir": data_dir, **cluster}})
 
 
+@pytest.mark.main_path
 def test_generated_settings_are_private_and_the_lowest_layer(tmp_path):
     init(tmp_path / "old")
     data_dir = (tmp_path / "old").rename(tmp_path / "moved")

@@ -23,6 +23,7 @@ def test_a_truncated_report_says_so(run: Run, tmp_path: Path) -> None:
     assert all(part in text for part in ("Mine (truncated)", "first 2 rows", "runs by job"))
 
 
+@pytest.mark.main_path
 def test_a_saved_query_is_exported_with_its_chart_and_defaults(run: Run, tmp_path: Path) -> None:
     saved, file = tmp_path / "query.yaml", tmp_path / "runs.xlsx"
     sql = SQL.replace("range(3)", "range($n)")

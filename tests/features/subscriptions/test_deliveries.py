@@ -105,6 +105,7 @@ async def status(
             await asyncio.sleep(0.01)
 
 
+@pytest.mark.main_path
 async def test_events_arrive_in_order_per_key_despite_errors(
     program: EventReceiver, tmp_path: Path
 ) -> None:

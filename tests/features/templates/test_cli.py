@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from tests.features.templates.test_api import HOOK, NEWER, custom_template
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
@@ -27,6 +29,7 @@ def test_templates_are_searched_and_their_variables_shown(run: Run) -> None:
     assert "1.1.0, 1.0.0" in output
 
 
+@pytest.mark.main_path
 def test_a_job_is_previewed_then_installed_and_listed(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:

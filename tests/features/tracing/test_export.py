@@ -91,6 +91,7 @@ class RunningExporter:
 
 
 @pytest.mark.parametrize("way", ["http", "grpc"])
+@pytest.mark.main_path
 def test_a_collector_receives_spans_with_resource_attributes(
     collector: Collector, way: str
 ) -> None:

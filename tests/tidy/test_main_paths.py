@@ -1,0 +1,46 @@
+"""`make test` runs the main path of every feature, whatever the recorded times are."""
+
+import ast
+import re
+
+import pytest
+
+from tests.kit.core import MAIN_PATH_MODULE
+from tests.kit.forks import ROOT
+from tests.kit.suites import EXTENDED, EXTERNAL, MAIN_PATH
+
+FEATURES = sorted(path.parent.name for path in ROOT.glob("app/features/*/__init__.py"))
+
+
+def markers_in(nodes):
+    return set(re.findall(r"pytest\.mark\.(\w+)", " ".join(map(ast.unparse, nodes))))
+
+
+def has_main_path(path):
+    source, is_main = path.read_text(), MAIN_PATH_MODULE.fullmatch(str(path.relative_to(ROOT)))
+    if not (is_main or MAIN_PATH.search(source)):
+        return False
+    body = ast.parse(source).body
+    of_module = markers_in(
+        node
+        for node in body
+        if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "pytestmark"
+    )
+    tests = [
+        of_module | markers_in(node.decorator_list)
+        for node in body
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
+        if node.name.startswith("test_")
+    ]
+    return any(
+        not markers & EXTERNAL if "main_path" in markers else is_main and not markers & EXTENDED
+        for markers in tests
+    )
+
+
+@pytest.mark.parametrize("feature", FEATURES)
+def test_every_feature_has_a_main_path(feature):
+    assert any(map(has_main_path, ROOT.glob(f"tests/features/{feature}/test_*.py"))), (
+        f"Add a quick test to tests/features/{feature}/test_api.py, or mark a test in that folder "
+        "that needs only Python with @pytest.mark.main_path."
+    )
