@@ -21,14 +21,15 @@ NODE_SETTINGS := $(if $(COMMANDS),CHRONOS_DISPATCHER__COMMANDS__MODES="$(COMMAND
 # The assignments keep unrelated environment variables of these names from having an effect.
 GROUP :=
 NAMES :=
+OPTIONS :=
 # Without bytecode, every process that a test starts would compile all modules again.
 PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
-	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder
+	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder $(OPTIONS)
 # The site generator runs in an environment of its own, so it is not in .venv or uv.lock.
 MKDOCS := $(PY) -m uv tool run --from mkdocs==1.6.1 --with mkdocs-material==9.8.1 \
 	--with pymdown-extensions==13.1 mkdocs
 
-.PHONY: run setup test test-extended test-all check generate docs cluster bench torture format clean
+.PHONY: run setup test test-quick test-extended test-all check generate docs cluster bench torture format clean
 
 run: $(RUN_STAMP)   ## the console with an embedded node: EXTRAS="kafka sql" adds extras, COMMANDS=host allows shell commands
 	@$(NODE_SETTINGS) $(RUN) -m streamlit run app
@@ -56,14 +57,22 @@ $(EXTRAS_STAMP): uv.lock pyproject.toml
 	@test -e $(STAMP) || $(PY) -m pip uninstall --quiet --quiet --yes uv
 	@touch $@
 
-test: setup         ## the quick suite, which needs nothing but Python
-	@$(PY) $(HAS_ALL_LIBRARIES) || { echo "The tests need Python 3.11 to 3.14: install one, then run make clean test"; exit 1; }
+define require_test_python
+	@$(PY) $(HAS_ALL_LIBRARIES) || { echo "The tests need Python 3.11 to 3.14: install one, then run make clean $@"; exit 1; }
+endef
+
+test: setup         ## every feature's main path and the cheapest other tests, which need nothing but Python
+	$(require_test_python)
+	@$(PYTEST) --suite=quick --group=core
+
+test-quick: setup   ## the whole quick suite, which needs nothing but Python
+	$(require_test_python)
 	@$(PYTEST) --suite=quick
 
 test-extended: setup ## real servers, browsers, installation and full-size tests: GROUP=gate or GROUP=browser runs one group
 	@$(PYTEST) --suite=extended $(GROUP:%=--group=%)
 
-test-all: test test-extended ## both suites
+test-all: test-quick test-extended ## both suites
 
 check: setup        ## format, lint, types, import contracts, conventions and links
 	@$(PY) -m ruff format --check .

@@ -23,6 +23,7 @@ pytest_plugins = [
     "tests.kit.sizes",
     "tests.kit.flaky",
     "tests.kit.cpu_report",
+    "tests.kit.resume",
     "tests.kit.leftovers",
     "tests.kit.forked_workers",
     "tests.kit.fixtures.api",
@@ -77,6 +78,8 @@ def pytest_collection():
 def pytest_xdist_auto_num_workers(config) -> int:
     """Use more workers than cores: tests of real nodes wait for fire times and elections."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
+    if config.getoption("group") == "core":  # few of its tests wait, and each worker imports all
+        return min(cores, 4)
     return cores + (1 if config.getoption("suite") == "quick" else 2)
 
 

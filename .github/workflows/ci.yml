@@ -35,13 +35,18 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: make setup PYTHON=python
       - run: make check
-      - run: make test
+      - run: make test-quick
 
-  # Pushes and pull requests run the gate. The nightly run and a manual one run all tests.
+  # Pushes and pull requests run the gate. The nightly run and a manual one run all tests, in six
+  # shards. Together they take up to two hours, so each has twice the time that it needs.
   tests:
-    name: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'Gate' || 'All tests' }}
+    name: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'Gate' || format('All tests ({0} of 6)', matrix.shard) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 120 }}
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 60 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '[1]' || '[1, 2, 3, 4, 5, 6]') }}
     # .ci/run installs Debian packages as root, and its tests create namespaces and containers.
     container:
       image: buildpack-deps:bookworm
@@ -61,5 +66,5 @@ jobs:
           init-shell: none
       - run: .ci/run
         if: github.event_name == 'push' || github.event_name == 'pull_request'
-      - run: .ci/run --all
+      - run: .ci/run --all --shard=${{ matrix.shard }}/6
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

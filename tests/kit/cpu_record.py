@@ -54,7 +54,7 @@ def gate_seconds(root: Path) -> float:
     # The modules of `make check` are never recorded.
     unrecorded = [
         module
-        for module in _test_modules(root)
+        for module in list_modules(root)
         if module not in record and not module.startswith("tests/tidy/")
     ]
     return recorded + UNRECORDED_MODULE_S * len(unrecorded)
@@ -65,7 +65,7 @@ def unrecorded_gate_modules(root: Path) -> list[str]:
     record = read(root)
     return [
         module
-        for module in _test_modules(root)
+        for module in list_modules(root)
         if has_gate_tests(root / module, root) and not _has_gate_time(record.get(module, {}))
     ]
 
@@ -75,5 +75,6 @@ def _has_gate_time(row: dict[str, float]) -> bool:
     return "gate" in row or is_only_quick
 
 
-def _test_modules(root: Path) -> list[str]:
+def list_modules(root: Path) -> list[str]:
+    """Return the paths of all test modules."""
     return sorted(path.relative_to(root).as_posix() for path in root.glob("tests/**/test_*.py"))

@@ -32,13 +32,21 @@ def pytest_addoption(parser):
         action="store_true",
         help=f"store the CPU time of the modules that pass in {cpu_record.FILE}",
     )
+    parser.addoption(
+        "--slowdown",
+        type=float,
+        default=1.0,
+        metavar="FACTOR",
+        help="divide recorded times by this, on a machine that is slower than that of the record",
+    )
 
 
 def pytest_configure(config):
     rows, is_recorded = config.getoption("cpu_report"), config.getoption("record_cpu")
-    if rows or is_recorded:
+    is_resumed = config.getoption("resume", False)  # that plugin stores and records the times
+    if rows or is_recorded or is_resumed:
         config.pluginmanager.register(CpuReport(rows))
-    if is_recorded:
+    if is_recorded and not is_resumed:
         config.pluginmanager.register(CpuRecorder(config))
 
 
@@ -72,12 +80,13 @@ class CpuReport:
         self._counted = cpu_seconds()
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self, call):
+    def pytest_runtest_makereport(self, item, call):
         report = yield
         if call.when == "teardown":
             # The total falls when an orphaned process takes its time with it.
             before, self._counted = self._counted, cpu_seconds()
             report.cpu_seconds = max(0.0, self._counted - before)
+            report.is_in_gate = is_in_group(item, "gate")
         return report
 
     def pytest_runtest_logreport(self, report):
@@ -100,24 +109,16 @@ class CpuRecorder:
 
     def __init__(self, config: pytest.Config):
         self._config = config
-        self._columns = _measured_columns(config)
+        self._columns = measured_columns(config)
         self._modules: defaultdict[str, Counter[str]] = defaultdict(Counter)
         self._incomplete: set[str] = set()
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self, item):
-        report = yield
-        report.is_in_gate = is_in_group(item, "gate")
-        return report
 
     def pytest_runtest_logreport(self, report):
         module = report.nodeid.partition("::")[0]
         if not report.passed and not hasattr(report, "wasxfail"):
             self._incomplete.add(module)
-            return
-        for column in self._columns:
-            if column != "gate" or report.is_in_gate:
-                self._modules[module][column] += getattr(report, "cpu_seconds", 0.0)
+        elif report.when == "teardown":
+            self._modules[module].update(report_seconds(report, self._columns))
 
     def pytest_terminal_summary(self, terminalreporter, exitstatus):
         if hasattr(self._config, "workerinput"):
@@ -129,21 +130,36 @@ class CpuRecorder:
                 "and all tests of a module or of --group=gate."
             )
             return
-        root = self._config.rootpath
-        record = cpu_record.read(root)
         passed = self._modules.keys() - self._incomplete
-        for module in passed:
-            row = record.get(module, {})
-            other_suites = {name: row[name] for name in row if name not in self._columns}
-            record[module] = other_suites | self._modules[module]
-        cpu_record.write(root, record)
-        terminalreporter.line(
-            f"Recorded the CPU time of {len(passed)} modules in {cpu_record.FILE}. The gate takes "
-            f"{cpu_record.gate_seconds(root):.0f} s of its {cpu_record.GATE_BUDGET_S} s."
-        )
+        times = {module: self._modules[module] for module in passed}
+        terminalreporter.line(store_times(self._config, times))
 
 
-def _measured_columns(config: pytest.Config) -> tuple[str, ...]:
+def report_seconds(teardown: pytest.TestReport, columns: tuple[str, ...]) -> dict[str, float]:
+    """Return what one test adds to each of these columns of the record."""
+    return {
+        column: teardown.cpu_seconds
+        for column in columns
+        if column != "gate" or teardown.is_in_gate
+    }
+
+
+def store_times(config: pytest.Config, times: cpu_record.Record) -> str:
+    """Replace the columns that this run measures for some modules, and return a summary."""
+    root, columns = config.rootpath, measured_columns(config)
+    record, slowdown = cpu_record.read(root), config.getoption("slowdown")
+    for module, seconds in times.items():
+        row = record.get(module, {})
+        other_suites = {name: row[name] for name in row if name not in columns}
+        record[module] = other_suites | {name: seconds[name] / slowdown for name in seconds}
+    cpu_record.write(root, record)
+    return (
+        f"Recorded the CPU time of {len(times)} modules in {cpu_record.FILE}. The gate takes "
+        f"{cpu_record.gate_seconds(root):.0f} s of its {cpu_record.GATE_BUDGET_S} s."
+    )
+
+
+def measured_columns(config: pytest.Config) -> tuple[str, ...]:
     """Return the record's columns that this run measures, which are none if it selects tests."""
     option = config.option
     filters = (option.keyword, option.markexpr, option.deselect, option.maxfail, option.lf)

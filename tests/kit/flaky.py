@@ -16,6 +16,8 @@ from tests.kit.groups import may_retry
 PASSES = 2
 RETRIED_MAX = 10
 """More failures than this are not chance."""
+PASSED_AGAIN = pytest.StashKey[set[str]]()
+"""The IDs of the tests that failed, and passed their second try."""
 
 
 def pytest_configure(config):
@@ -54,6 +56,7 @@ class SecondTry:
         if 0 < len(self._failed) <= RETRIED_MAX:
             for test in sorted(self._failed):
                 self._passed_again[test] = all(self._passes(test) for _ in range(PASSES))
+            self._config.stash[PASSED_AGAIN] = {*filter(self._passed_again.get, self._failed)}
             if all(self._passed_again.values()):
                 session.exitstatus = pytest.ExitCode.OK
 

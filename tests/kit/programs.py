@@ -1,7 +1,7 @@
 """Finds the programs other than Python that tests need.
 
 Every such lookup goes through this module, so a missing program is always reported as a skip, and
-a test that needs one cannot end up in `make test` by accident.
+a test that needs one cannot end up in the quick suite by accident.
 """
 
 from __future__ import annotations

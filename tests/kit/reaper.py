@@ -12,8 +12,11 @@ import os
 import signal
 import sys
 import time
+from pathlib import Path
 
 import psutil
+
+from tests.kit import results
 
 PR_SET_CHILD_SUBREAPER = 36
 GRACE_S = 10.0
@@ -39,7 +42,10 @@ def run(command: list[str], grace_s: float = GRACE_S) -> int:
         with contextlib.suppress(psutil.Error, OSError):
             # The path of its output usually names the test.
             output = os.readlink(f"/proc/{process.pid}/fd/1")
-            sys.stderr.write(f"a test left a process behind: {process.cmdline()} > {output}\n")
+            description = f"{process.cmdline()} > {output}"
+            sys.stderr.write(f"a test left a process behind: {description}\n")
+            if "--resume" in command:  # the next run leaves out its module, which has passed
+                results.append(Path.cwd(), leaked=description)
         with contextlib.suppress(psutil.NoSuchProcess):
             process.kill()
     psutil.wait_procs(leaked, timeout=GRACE_S)

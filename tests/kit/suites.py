@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import re
 
@@ -9,11 +10,14 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from tests.kit import programs
+from tests.kit.core import is_core_module
 from tests.kit.groups import GROUPS, SERVERS, has_gate_tests, is_in_group
+from tests.kit.shards import assign_shards, parse_shard
 
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
-"""A test with one of these markers is in the extended suite."""
+"""A test with one of these markers is in the extended suite. `main_path` overrides `slow`."""
+MAIN_PATH = re.compile(r"^@pytest\.mark\.main_path\b", re.M)
 EXTENDED_MODULE = re.compile(rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b", re.M)
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
@@ -36,6 +40,7 @@ A batch starts at the position of its first module. Its modules must not overrid
 """
 BATCH_CONTINUES = pytest.StashKey[bool]()
 """Whether the next test is in the same batch as the one that is being torn down."""
+SHARDS = pytest.StashKey[dict[str, int]]()
 
 
 def batch_of(nodeid):
@@ -70,13 +75,26 @@ def pytest_addoption(parser):
     parser.addoption(
         "--suite",
         choices=("check", "quick", "extended"),
-        help="run only the tests of `make check`, `make test` or `make test-extended`",
+        help="run only the tests of `make check`, `make test-quick` or `make test-extended`",
     )
     parser.addoption(
-        "--group", choices=[*GROUPS, *SERVERS, "gate"], help="run one group of the extended suite"
+        "--group",
+        choices=[*GROUPS, *SERVERS, "gate", "core"],
+        help="run one group of the extended suite, or the group core of the quick suite",
+    )
+    parser.addoption(
+        "--shard", type=parse_shard, metavar="K/N", help="run one of N equal parts of a suite"
     )
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run a suite in a random order")
     parser.addoption("--no-skips", action="store_true", help="fail tests that would be skipped")
+
+
+def pytest_configure(config):
+    if shard := config.getoption("shard"):
+        if config.getoption("record_cpu", False):
+            raise pytest.UsageError("--record-cpu would change the shards: use only one of them")
+        suite = config.getoption("suite")
+        config.stash[SHARDS] = assign_shards(config.rootpath, suite, shard[1], batch_of)
 
 
 def _location(item):
@@ -94,9 +112,14 @@ def pytest_ignore_collect(collection_path, config):
     if not collection_path.match("test_*.py"):
         return None
     suite, source = config.getoption("suite"), collection_path.read_text()
-    if suite == "quick" and EXTENDED_MODULE.search(source):
+    module = os.path.relpath(collection_path, config.rootpath)
+    shard, group = config.getoption("shard"), config.getoption("group")
+    if shard and config.stash[SHARDS].get(module, 1) != shard[0]:
         return True
-    if config.getoption("group") == "gate":
+    if suite == "quick" and not MAIN_PATH.search(source):
+        is_left_out = group == "core" and not is_core_module(module, config.rootpath)
+        return bool(is_left_out or EXTENDED_MODULE.search(source)) or None
+    if group == "gate":
         return not has_gate_tests(collection_path, config.rootpath) or None
     if suite == "check" and collection_path.parent.name != "tidy":
         return "mark.convention" not in source or None
@@ -104,12 +127,19 @@ def pytest_ignore_collect(collection_path, config):
 
 
 def _suites(item):
-    if _has_marker(item, EXTENDED):
+    if _has_marker(item, EXTERNAL if _has_marker(item, {"main_path"}) else EXTENDED):
         return {"extended"}
     if item.nodeid.startswith("tests/tidy/") or _has_marker(item, {"convention"}):
         return {"check"}
     # The extended suite repeats property tests with more examples.
     return {"quick", "extended"} if _has_marker(item, {"hypothesis"}) else {"quick"}
+
+
+def _is_in_group(item, group):
+    if group != "core":
+        return group is None or is_in_group(item, group)
+    module = item.nodeid.partition("::")[0]
+    return _has_marker(item, {"main_path"}) or is_core_module(module, item.config.rootpath)
 
 
 @pytest.hookimpl(trylast=True)  # after Hypothesis has marked its tests
@@ -119,7 +149,7 @@ def pytest_collection_modifyitems(config, items):
         return
     selected, others = [], []
     for item in items:
-        is_selected = suite in _suites(item) and (group is None or is_in_group(item, group))
+        is_selected = suite in _suites(item) and _is_in_group(item, group)
         (selected if is_selected else others).append(item)
     items[:] = selected
     config.hook.pytest_deselected(items=others)

@@ -89,7 +89,7 @@ def main() -> None:
     parser.add_argument(
         "--whole-suite",
         action="store_true",
-        help="run all of `make test` for each bug that the nearest tests miss",
+        help="run the whole quick suite for each bug that the nearest tests miss",
     )
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="chronos-mutation-") as directory:
