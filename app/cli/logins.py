@@ -6,11 +6,10 @@ import json
 import os
 import sys
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from app.config.environment import DEFAULT_NODE_URL, is_typed_by_user, user_config_dir
+from app.config.environment import user_config_dir
 from app.sdk.chronos_client.urls import split_urls
 
 NAME: Final = "sessions.json"
@@ -31,22 +30,9 @@ def save_default_url(urls: str) -> None:
 
 
 def last_login_url() -> str:
-    """Return the URLs of the latest login, or "" if the command may be meant for the local node.
-
-    Scripts rely on the local default, so it gives way only at a terminal, where the user sees a
-    notice, and only if no local node is running.
-    """
-    sessions = _read() if is_typed_by_user() else {}
-    urls = [url for url, session in sessions.items() if session == [*sessions.values()][-1]]
-    address = DEFAULT_NODE_URL.removeprefix("http://")
-    if urls and f"https://{address}" not in urls:
-        import socket
-
-        host, port = address.split(":")
-        with suppress(OSError):
-            socket.create_connection((host, int(port)), 1).close()
-            return ""
-    return ",".join(urls)
+    """Return the URLs of the latest login, or "" if there is none."""
+    sessions = _read()
+    return ",".join(url for url, session in sessions.items() if session == [*sessions.values()][-1])
 
 
 def token_of(urls: str) -> str | None:

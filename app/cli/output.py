@@ -10,8 +10,6 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.config.environment import is_typed_by_user
-
 
 class Output(StrEnum):
     """The output formats that the `-o` option accepts."""
@@ -59,11 +57,6 @@ def rows(
     head = [column.rpartition(".")[2].upper().replace("_", " ") for column in columns]
     lines = ([_cell(item, column, column in whole) for column in columns] for item in items)
     return columns_of([head, *lines])
-
-
-def terminal_only(*columns: str) -> tuple[str, ...]:
-    """Return columns that only people see, because scripts parse the table as it was released."""
-    return columns if sys.stdout.isatty() and is_typed_by_user() else ()
 
 
 def columns_of(lines: Sequence[Sequence[str]]) -> list[str]:

@@ -12,7 +12,7 @@ import typer
 from app.cli.logins import default_url, last_login_url, token_of
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning
-from app.config.environment import client_environment, has_node_url
+from app.config.environment import DEFAULT_NODE_URL, client_environment, has_node_url
 from app.formats.text import NotUnicode
 from engine.core.errors import InvalidDocument, Problem
 
@@ -75,9 +75,8 @@ def store_client_options(
     except InvalidDocument as error:
         refuse(str(error.problems[0]), WRONG_USAGE)
     chosen = url or (usual_url if has_node_url() else default_url())
-    remembered = "" if chosen or api_key or default_key else last_login_url()
-    context.meta["remembered_url"] = remembered
-    node_url = chosen or remembered or usual_url
+    context.meta["has_chosen_url"] = bool(chosen)
+    node_url = chosen or usual_url
     context.obj = (node_url, api_key or default_key or token_of(node_url), confirmed)
 
 
@@ -97,8 +96,6 @@ def connected(
     from app.client.api import TIMEOUT_S, ApiClient
 
     url, api_key, is_asked_for = context.find_root().obj
-    if context.meta.pop("remembered_url", None) == url:
-        print_notice(f"using {url}, where you last logged in")
     confirmed = confirmed or is_asked_for
     timeout_s = TIMEOUT_S + patience_s
     try:
@@ -122,7 +119,7 @@ def connected(
         raise typer.Exit(REFUSED) from None
     except Unreachable as error:
         print_notice(str(error))
-        print_notice(f"  {remedy(error.reason)}")
+        print_notice(f"  {_remedy_of_login(context, url) or remedy(error.reason)}")
         _print_manual_hint(error)
         raise typer.Exit(NOT_REACHABLE) from None
     except InvalidDocument as error:
@@ -192,6 +189,15 @@ def _detail_lines(error: ApiError) -> Iterator[str]:
             yield hint if field in error.message else f"{field}: {hint}"
         elif field not in error.message:
             yield f"field: {field}"
+
+
+def _remedy_of_login(context: typer.Context, url: str) -> str:
+    """Return a hint for a user who chose no node, but has logged in to one that is not local."""
+    if context.meta.get("has_chosen_url") or url != DEFAULT_NODE_URL:
+        return ""
+    if (last := last_login_url()) in ("", url):
+        return ""
+    return f"you last logged in at {last}; to use it, run: chronosctl login {last} --default"
 
 
 def remedy(reason: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from contextlib import suppress
 from typing import Annotated, Final
 
@@ -12,7 +11,7 @@ from app.cli.options import RunsInNamespace, Yes
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import confirm, connected
 from app.client.errors import ApiError
-from app.config.environment import is_typed_by_user
+from app.config.environment import can_prompt
 from engine.core.english import counted
 
 app = typer.Typer(help="Free disk space, and delete imported history.", no_args_is_help=True)
@@ -39,7 +38,7 @@ def delete_import(
 ) -> None:
     """Delete the runs that were imported under a label. This cannot be undone."""
     with connected(context) as client:
-        if not namespace and is_typed_by_user() and sys.stdin.isatty():
+        if not namespace and can_prompt():
             with suppress(ApiError):  # an older node rejects `dry_run`, and other errors recur
                 counts = client.retention.delete_import(label, dry_run=True).get("namespaces", {})
                 listed = ", ".join(f"{counted(n, 'run')} in {name}" for name, n in counts.items())

@@ -9,7 +9,7 @@ import typer
 
 from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
-from app.cli.output import Output, OutputOption, rows, show, terminal_only, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.client.errors import ApiError
@@ -27,15 +27,7 @@ channels = commands_of(
 rules = commands_of(
     "rule",
     "rules",
-    (
-        "on",
-        "jobs",
-        "tags",
-        "channels",
-        "enabled",
-        "namespaces",
-        *terminal_only("covered_namespaces"),
-    ),
+    ("on", "jobs", "tags", "channels", "enabled", "namespaces"),
     "Manage alert rules, which decide who is notified of what.",
 )
 rotas = commands_of(

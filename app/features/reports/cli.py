@@ -12,7 +12,7 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import OutputFile, RunsInNamespace, RunsOfJob
-from app.cli.output import terminal_only, write
+from app.cli.output import write
 from app.cli.session import connected, print_notice
 from app.cli.times import TIME_AS_TYPED, as_rfc3339
 from app.features.reports.downloads import generate_report, written_report
@@ -125,7 +125,7 @@ def written(
     listing.show(
         pages,
         "reports",
-        ("execution_id", "job", "kind", "until", "summary", *terminal_only("covered_namespaces")),
+        ("execution_id", "job", "kind", "until", "summary"),
     )
 
 

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from app.cli.listing import Listing, list_command
-from app.cli.output import terminal_only, write
+from app.cli.output import write
 from app.cli.session import connected, print_notice, refuse
 from app.sdk.chronos_client.urls import split_urls
 
@@ -40,9 +40,7 @@ def create(
 def list_tokens(listing: Listing) -> None:
     """List the join tokens that have not expired."""
     page = listing.client.cluster.list_join_tokens()
-    listing.show(
-        page, "tokens", ("name", "role", "expires_at", *terminal_only("created_by")), as_object=True
-    )
+    listing.show(page, "tokens", ("name", "role", "expires_at"), as_object=True)
 
 
 @app.command()

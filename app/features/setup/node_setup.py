@@ -19,7 +19,7 @@ import typer
 from app.client.connection import authority_file, save_authority
 from app.config import generated
 from app.config.certificates import create_ca, renew_certificate
-from app.config.environment import is_typed_by_user, machine_name, user_config_dir
+from app.config.environment import can_prompt, machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
     COMMAND_MODES,
@@ -61,6 +61,7 @@ class NodeOptions:
     raft: str | None
     commands: str | None = None
     is_voter: bool = field(default=False, repr=False)  # installed services have stored the repr
+    awaits_third: bool = field(default=False, repr=False)
 
     def load(self, settings: dict[str, Any] | None) -> Config:
         """Return the configuration that the node would have with these or its stored settings."""
@@ -141,8 +142,8 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         )
     if config.auth.type == "none":
         raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
-    if not data_dir.is_absolute() and is_typed_by_user():  # a script may want a new cluster
-        check_other_cluster(config, f"*/{data_dir}")
+    if not data_dir.is_absolute() and can_prompt():  # the user may be in the wrong directory
+        _confirm_other_cluster(config, f"*/{data_dir}")
     check_ports(config)
     saved_ca, other_ca = authority_file(f"https://{config.server.http.address}"), ""
     if saved_ca.exists() and not (data_dir / "raft").exists():
@@ -184,6 +185,19 @@ def check_other_cluster(config: Config, pattern: str) -> None:
             f"the node at {config.server.http.address} already has a data directory; start it with "
             f"--data-dir {other}, or create an empty cluster with --data-dir {data_dir.absolute()}"
         )
+
+
+def _confirm_other_cluster(config: Config, pattern: str) -> None:
+    """Do as `check_other_cluster`, unless the user answers that they want another cluster."""
+    try:
+        check_other_cluster(config, pattern)
+    except SetupError:
+        question = (
+            f"A cluster in another directory has used {config.server.http.address}. "
+            f"Create an empty one in {config.cluster.data_dir.absolute()}?"
+        )
+        if not typer.confirm(question, err=True):
+            raise
 
 
 def _node_record(config: Config) -> Path:
@@ -290,8 +304,7 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     with datadir.lock_data_dir(data_dir):
         if not is_member:
             name, address = config.cluster.node_id, config.cluster.raft.address
-            # A script may be waiting for its second node to vote.
-            waits = len(membership.voters) == 1 and is_typed_by_user() and not options.is_voter
+            waits = options.awaits_third and len(membership.voters) == 1
             added = request_join(
                 token, name=name, raft_address=address, replace=replace, awaits_third=waits
             )
@@ -313,7 +326,8 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
             if any(member.awaits_third for member in membership.members)
             else "warning: a cluster of two nodes needs both. If either stops before a third has "
             "joined, no job runs and no node can join until it is back. To stop this one safely, "
-            f"first run: chronosctl cluster leave {config.cluster.node_id}"
+            f"first run: chronosctl cluster leave {config.cluster.node_id}. A node that joins with "
+            "--wait-for-third is not needed meanwhile"
         )
     return config
 

@@ -102,8 +102,15 @@ def join(
             help="Set other data in the directory aside, and take a dead member's name or address.",
         ),
     ] = False,
+    awaits_third: Annotated[
+        bool,
+        typer.Option(
+            "--wait-for-third",
+            help="Let a second node vote only once a third has joined, so that it may stop safely.",
+        ),
+    ] = False,
     voter: Annotated[
-        bool, typer.Option("--voter", help="Let a second node vote without waiting for a third.")
+        bool, typer.Option("--voter", help="Let a second node vote that is waiting for a third.")
     ] = False,
     no_start: NoStart = False,
     service: AsService = False,
@@ -125,7 +132,18 @@ def join(
                 raise SetupError(
                     "--labels and --commands need a worker token; a node gets the cluster's modes"
                 )
-            options = NodeOptions(config, data_dir, name, address, http, raft, is_voter=voter)
+            if voter and awaits_third:
+                raise SetupError("--voter and --wait-for-third contradict each other; remove one")
+            options = NodeOptions(
+                config,
+                data_dir,
+                name,
+                address,
+                http,
+                raft,
+                is_voter=voter,
+                awaits_third=awaits_third,
+            )
             if service:
                 _install_node(
                     options,
@@ -141,9 +159,10 @@ def join(
             return
         from app.features.setup.worker_setup import WorkerSetup, join_worker
 
-        if voter or address or http or raft:
+        if voter or awaits_third or address or http or raft:
             raise SetupError(
-                "--voter, --address, --http and --raft need a node token, not a worker token"
+                "--voter, --wait-for-third, --address, --http and --raft need a node token, not a "
+                "worker token"
             )
         data_dir = data_dir or (system_path(WORKER_SERVICE_DATA) if service else DATA)
         setup = WorkerSetup(data_dir.absolute(), config, name, labels, commands, users)

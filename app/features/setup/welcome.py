@@ -75,9 +75,10 @@ class Welcome:
         text, flag = "", "" if self.is_requested else " --service"
         for role in ("node", "worker"):
             _, token = await create_token(node, role, parse_duration(DEFAULT_TTL), "first start")
+            waits = " --wait-for-third" if role == "node" else ""
             text += (
                 f"\nTo add {role}s within {DEFAULT_TTL}, run on each:\n"
-                f"  chronos join {token}{flag}\n"
+                f"  chronos join {token}{waits}{flag}\n"
             )
         write_generated(node.data_dir / PRINTED, cluster)
         return text

@@ -3,7 +3,6 @@
 import json
 import os
 import shlex
-import socket
 import subprocess
 import sys
 
@@ -103,7 +102,7 @@ def test_names_and_kinds_are_completed(served, run, monkeypatch, capsys):
         assert "".join(capsys.readouterr()).split() == expected.split(), line
 
 
-def test_the_last_login_does_not_redirect_scripts(tmp_path, monkeypatch):
+def test_the_last_login_redirects_no_command_even_at_a_terminal(tmp_path, monkeypatch):
     def chosen(url=None, key=None):
         context = typer.Context(get_command(app))
         store_client_options(context, url, key, confirmed=False)
@@ -113,18 +112,9 @@ def test_the_last_login_does_not_redirect_scripts(tmp_path, monkeypatch):
     monkeypatch.delenv("CHRONOS_URL", raising=False)
     for url in ("https://a", "https://b", "https://a"):
         logins.save_session(url, {"token": url})
-    with socket.socket() as local_node:
-        local_node.bind(("127.0.0.1", 0))
-        local_url = "http://{}:{}".format(*local_node.getsockname())
-        monkeypatch.setattr(logins, "DEFAULT_NODE_URL", local_url)
-        assert chosen() == DEFAULT_NODE_URL
-        monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
-        monkeypatch.setattr(os, "getpgrp", os.getppid)
-        assert chosen() == DEFAULT_NODE_URL, "a script that runs at a terminal"
-        monkeypatch.setattr(os, "getpgrp", os.getpid)
-        assert (chosen(), chosen(key="key")) == ("https://a", DEFAULT_NODE_URL)
-        local_node.listen()
-        assert chosen() == DEFAULT_NODE_URL
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setattr(os, "getpgrp", os.getpid)
+    assert (chosen(), logins.last_login_url()) == (DEFAULT_NODE_URL, "https://a")
     logins.save_default_url("https://default")
     assert chosen() == "https://default"
     monkeypatch.setenv("CHRONOS_URL", "https://variable")

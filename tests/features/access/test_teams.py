@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from types import SimpleNamespace
 
 import httpx
 import pytest
@@ -104,10 +103,7 @@ def test_a_team_undoes_only_its_own_import(teams, monkeypatch):
     teams.call("ann", "DELETE retention/imports/old?namespace=zebra", 403)
     assert "1 run deleted" in teams.run("ann", "cluster history delete-import old")
     assert (imported("shop"), imported("zebra")) == (1, 0)
-    monkeypatch.setattr(history_cli, "is_typed_by_user", lambda: True)
-    monkeypatch.setattr(
-        history_cli, "sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True))
-    )
+    monkeypatch.setattr(history_cli, "can_prompt", lambda: True)
     teams.run("root", "cluster history delete-import old", "n\n", code=1)
     assert "1 run in shop, 1 run in zebra" in teams.notices
     assert teams.call("root", "DELETE retention/imports/old")["deleted"] == 2

@@ -1,16 +1,13 @@
 """Changing the settings, secret and addresses of a real cluster, and getting back into it."""
 
 import json
-import os
 import shutil
-import subprocess
-import sys
 
 import pytest
 
 from app.node.datadir import back_up, restore
 from tests.features.setup.test_setup_cluster import shell
-from tests.kit.cluster import PATIENCE_S, SERVE, job, target, wait_for
+from tests.kit.cluster import job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -209,26 +206,11 @@ def test_a_restore_from_before_a_rotation_raises_an_alarm_when_old_nodes_return(
         wait_for(lambda node=node: "a restore or recovery has replaced" in node.log())
 
 
-def join_in_terminal(node, token):
-    command = ["join", token, *node.identity(), "--data-dir", str(node.data_dir), "--no-start"]
-    screen, terminal = os.openpty()
-    with os.fdopen(screen, "rb"), os.fdopen(terminal, "wb"):
-        subprocess.run(
-            [sys.executable, "-m", *SERVE, *command],
-            env=os.environ | {"XDG_CONFIG_HOME": str(node.home / "config")},
-            stderr=terminal,
-            process_group=0,
-            timeout=PATIENCE_S,
-            check=True,
-        )
-    return node.run("serve").wait_until_healthy()
-
-
 @pytest.mark.parametrize("next_step", ["third node", "--voter", "leave"])
-def test_a_second_node_that_a_user_joins_stays_a_learner(site, next_step):
+def test_a_second_node_that_waits_for_a_third_stays_a_learner(site, next_step):
     first = site.machine("n1").init()
     token = first.printed_token()
-    second = join_in_terminal(site.machine("n2"), token)
+    second = site.machine("n2").join(token, "--wait-for-third").wait_until_healthy()
     assert "add a third node" in control(first, "transfer --to n2")
     if next_step == "leave":
         assert "the cluster now has n2" in control(first, "leave n1")
@@ -240,7 +222,7 @@ def test_a_second_node_that_a_user_joins_stays_a_learner(site, next_step):
     if next_step == "--voter":
         second.join(token, "--voter")
     else:
-        join_in_terminal(site.machine("n3"), token)
+        site.machine("n3").join(token, "--wait-for-third").wait_until_healthy()
         assert first.voters() == {"n1"}
         second.start()
     wait_for(lambda: len(first.voters()) == len(site.machines))

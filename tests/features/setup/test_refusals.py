@@ -63,7 +63,8 @@ def test_init_from_another_directory(host, init, refusal, monkeypatch):
     authority = saved.read_text()
     os.chdir("var")
     with monkeypatch.context() as patch:
-        patch.setattr("app.features.setup.node_setup.is_typed_by_user", lambda: True)
+        patch.setattr("app.features.setup.node_setup.can_prompt", lambda: True)
+        patch.setattr("typer.confirm", lambda *_, **__: False)
         for flag in ("--no-start", "--service"):
             assert f"--data-dir {host.root}/data/var/chronos-1" in refusal(flag)
 
