@@ -12,11 +12,12 @@ from app.auth.keys import personal_name
 from app.auth.scoped.capabilities import may_fill
 from app.node.services import Services
 from app.node.watched_folders import WatchedFolders
-from app.writes.selectors import covered_namespaces
+from app.writes.selectors import covered_namespaces, has_unlisted_scope
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
+from engine.model.kinds.rule import ANY_NAMESPACE
 from engine.model.references import KINDS_USED_BY_JOBS, keys_used_by, protected_keys
 from engine.model.resource import Resource, as_written
 
@@ -75,6 +76,8 @@ def _add_derived_fields(
         document["has_password"] = bool(services.callers.password_of(resource.name))
         document["sso_binding"] = _sso_binding(services, resource.name)
     elif kind.name == "rule":
+        if has_unlisted_scope(services.context.view, resource):
+            document["namespaces"] = [ANY_NAMESPACE]  # so that a copy of the rule does the same
         document["covered_namespaces"] = covered_namespaces(services.context.view, resource)
     elif kind.name == "bin":
         is_shown = may_fill(services.access, resource)

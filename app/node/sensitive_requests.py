@@ -14,7 +14,8 @@ from engine.dispatch.secrets.redactor import redact_data, redact_result
 from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
-from engine.model.jobs.job import EarlierRelease, Job
+from engine.model.jobs.compatibility import Behavior
+from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
@@ -77,7 +78,7 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
             # A step that is repeated on its own passes its outputs to a later resume.
             return structs.replace(result, output=bundled(named, result.output, None))
         return result
-    if workflow.upgraded_from is EarlierRelease.V0_1_0:
+    if workflow.keeps(Behavior.RESPONSE_IS_STEP_OUTPUT):
         result = _with_response_as_output(request, result)
     result = _within_memory_budget(view, run, result)
     step, graph, output = run.part.node, graph_of(workflow), result.output or result.response

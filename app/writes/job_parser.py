@@ -12,6 +12,7 @@ from app.writes.job_checks import job_warnings, surprising_fields
 from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning, warn
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.job import Job, JobSpec, unsaved_job
@@ -42,6 +43,8 @@ class JobParser:
         if spec.schedule_seed and not self._level.rules.knows_machines:
             warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
             spec = structs.replace(spec, schedule_seed="")
+        if spec.repeatable and not self._level.rules.has_repeatable_jobs:
+            spec = structs.replace(spec, repeatable=False)  # the short form must still be accepted
         if spec.as_cron or spec.mail_output:
             self.warn_about_machine(spec)
         for problem in surprising_fields(document, spec, stored):
@@ -64,6 +67,8 @@ class JobParser:
             return spec, enabled
         if not self._level.rules.has_run_contexts:
             spec = structs.replace(spec, has_expressions=False)
+        if Behavior.EXPRESSIONS_ARE_TEXT in spec.compatibility and not spec.has_expressions:
+            return spec, enabled
         if not spec.has_expressions and evaluates_expressions(spec, None):
             reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
             hint = "once all nodes are upgraded, edit the request or declare inputs"

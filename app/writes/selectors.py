@@ -225,6 +225,14 @@ def keeps_earlier_scope(view: View, rule: Resource) -> bool:
     return ownership is None or bool(ownership.owner)
 
 
+def has_unlisted_scope(view: View, rule: Resource) -> bool:
+    """Return whether a team's rule reports all namespaces only because it is from 0.1.2."""
+    spec = RuleSpec.model_construct(**rule.body)
+    is_teams = rule.namespace != GLOBAL_CHANNEL_NAMESPACE
+    states_scope = spec.namespaces or _has_selectors(spec)
+    return is_teams and not states_scope and keeps_earlier_scope(view, rule)
+
+
 def recipients_of(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:
     for key in channel_keys(spec.channels, namespace):
         if (rota := view.resource(key)) and rota.kind == "rota":

@@ -7,7 +7,8 @@ from typing import Final
 
 from app.writes.refused import Refused
 from engine.guard.caller import Caller
-from engine.model.jobs.job import EarlierRelease, Job
+from engine.model.jobs.compatibility import Behavior
+from engine.model.jobs.job import Job
 from engine.model.references import approver_keys
 from engine.model.resource import key_of
 from engine.model.targets.workflow import Approval
@@ -51,7 +52,7 @@ def _names_of(view: View, workflow: Job, actor: str) -> Iterator[str]:
         return
     # A freely chosen client ID may be the name of a person who has not logged in yet.
     is_chosen = actor.partition(":")[2] == former and not former.startswith(OKTA_ID_PREFIX)
-    if not is_chosen or workflow.upgraded_from is EarlierRelease.V0_1_0:
+    if not is_chosen or workflow.keeps(Behavior.APPROVERS_BY_CLIENT_NAME):
         yield former
 
 

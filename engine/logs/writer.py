@@ -57,6 +57,11 @@ class LogWriter:
         return self._queued[0] if len(self._queued) >= QUEUED_FRAMES_MAX else None
 
     @property
+    def has_store(self) -> bool:
+        """Whether the output may be stored at all."""
+        return self._file is not None
+
+    @property
     def is_storing(self) -> bool:
         """Whether further output would be stored."""
         return not (self._is_closed or (self._file and self._file.is_at_limit))

@@ -17,7 +17,8 @@ from engine.core.ids import ExecutionId, Instant, work_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import without_defaults
 from engine.model.expressions.errors import ExpressionError
-from engine.model.jobs.job import EarlierRelease, Job
+from engine.model.jobs.compatibility import Behavior
+from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
 from engine.model.runs.masking import paths_below, redacted_value
 from engine.model.runs.sealed import SEALED, Masked, shown_value
@@ -60,7 +61,7 @@ def variables_of(
     }
     if texts:
         events = [msgspec.json.decode(text) for text in texts]
-        if job.upgraded_from is EarlierRelease.V0_1_0:
+        if job.keeps(Behavior.EVENTS_WITHOUT_DEFAULTS):
             events = [*map(without_defaults, events)]
         values |= {"event": events[-1], "events": events}
     inputs = {name: sealer.open(stored) for name, stored in context.inputs.items()}

@@ -49,6 +49,10 @@ _FIELD_LEVELS: Final = {
     "as_cron": 6,
     "mail_output": 6,
     "schedule_seed": 6,
+    "repeatable": 7,
+    "separate_streams": 7,
+    "keep_log": 7,
+    "compatibility": 7,
 }
 """The log format level that introduced each job field. Default values need no level."""
 _LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")

@@ -12,16 +12,15 @@ from typing import Final
 
 from msgspec import structs
 
-from engine.model.jobs.job import EarlierRelease
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
 from engine.state.released.conversion import convert_records
+from engine.state.released.stored_jobs import convert_stored_jobs, mark_stored_jobs
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
-from engine.state.rules.resources import mark_stored_rules
 from engine.state.rules.slots import release_workflow_slots
 from engine.state.rules.time import OUTDATED, is_outdated
 from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, RememberedResult, State
@@ -58,7 +57,9 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     level = entry.level if rules.stores_level_in_state else 0
     if level != state.level:
         if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
-            _mark_stored_jobs(state, entry.replaced_level)
+            mark_stored_jobs(state, entry.replaced_level)
+        if rules.shows_behavior_in_documents and not state.has_converted_jobs:
+            convert_stored_jobs(state)
         if rules.records_work and not state.records_work:
             convert_records(state)
         state.level = level
@@ -85,21 +86,6 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     committed = _committed(index, state, entry, tuple(events), result, person)
     watched = state.subscriptions.watched
     return replace(committed, watched=watched) if watched else committed
-
-
-def _mark_stored_jobs(state: State, replaced_level: int) -> None:
-    """Record which release ran the jobs and alert rules, before the first entry of a later one."""
-    # A peer that never started lowers the log's level, but not the levels of the other nodes.
-    levels = (replaced_level, *(node.level for node in state.nodes.values()))
-    earlier = [old for old in levels if old and not rules_at(old).keeps_behavior_of_stored_jobs]
-    rules = rules_at(max(state.level, min(earlier, default=0)))
-    release = EarlierRelease.V0_1_3 if rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
-    if not (rules.stores_level_in_state or state.audit_checks):  # 0.1.2 introduced both
-        release = EarlierRelease.V0_1_0
-    for key, job in state.jobs.items():
-        state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)
-    mark_stored_rules(state, rules)
-    state.has_marked_jobs, state.replaced_level = True, 0
 
 
 def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -> Result:

@@ -136,7 +136,8 @@ class State:
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
         replaced_level: the former level of the node that was upgraded last. Only proposers read it.
-        has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
+        has_marked_jobs: whether the jobs of an earlier release have been marked.
+        has_converted_jobs: whether those marks have been converted to fields of the jobs.
         records_work: whether `work` has replaced the records of earlier releases, which it does at
             the first entry of level 6. `repairs` is one of those; see `released/`.
         held: see `held_values.py`, also for `held_by_run`. Rebuilt when a snapshot is read.
@@ -210,6 +211,7 @@ class State:
     deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
     replaced_level: int = 0
     has_marked_jobs: bool = False
+    has_converted_jobs: bool = False
     records_work: bool = False
     work: WorkLedger = field(default_factory=WorkLedger)
     held: dict[str, int] = field(default_factory=dict, compare=False)

@@ -3,12 +3,10 @@
 The setups are in `released_setups`. To run only some, select them with `-k`.
 """
 
-from dataclasses import replace
-
 import pytest
 
 from tests.integration import released_setups
-from tests.kit.setups import TODAY, find_setups, releases_of, run_everywhere
+from tests.kit.setups import TODAY, assert_same, find_setups, releases_of, run_everywhere
 
 pytestmark = [pytest.mark.slow, pytest.mark.external]
 
@@ -24,16 +22,6 @@ def outcomes(request, tmp_path_factory):
     tests = [test for test in request.session.items if test.path == request.path]
     selected = dict.fromkeys(test.callspec.params["setup"] for test in tests)
     return run_everywhere(list(selected), tmp_path_factory.mktemp("setups"))
-
-
-def assert_same(outcome, expected):
-    """Compare two outcomes. A request may have gained headers."""
-    assert not outcome.error, outcome.error
-    assert len(outcome.received) == len(expected.received), outcome.received
-    for request, former in zip(outcome.received, expected.received, strict=True):
-        headers = {name: request.headers.get(name) for name in former.headers}
-        assert replace(request, headers=headers) == former
-    assert outcome.value == expected.value
 
 
 @pytest.mark.parametrize(("setup", "release"), CASES)

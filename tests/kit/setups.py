@@ -18,7 +18,7 @@ import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
@@ -28,11 +28,13 @@ from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, wait_for
 from tests.kit.provider import Signer
 from tests.kit.releases import check_out
 
-RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3")
+RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3", "0.1.4")
 TRIES = 5
 CONCURRENT_RELEASES, CONCURRENT_SETUPS = 3, 8
 """With more, a node on a busy machine responds too slowly for `chronosctl`."""
 TODAY = "today"
+COPY = "copy"
+"""Stands for today's code on an empty cluster, to which an export was applied."""
 ADMIN_KEY = "the-key-of-the-released-setups"
 BROKEN_PATIENCE_S = 15.0
 """How long a setup waits on a release on which it is known to be broken."""
@@ -60,7 +62,9 @@ class Setup:
 
     `store` runs once on an empty node. `use` runs on that node, and again after today's code has
     opened the data as `store` left it. It asserts that the result is correct. The requests in
-    `received` and the value that it returns must also be the same everywhere.
+    `received` and the value that it returns must also be the same everywhere, including on a
+    cluster that got the documents from an export. What an export lacks is in `secrets`,
+    `upload_files` and `make_history`.
 
     All setups run at the same time on one node, so the names that they store must be unique.
 
@@ -79,6 +83,8 @@ class Setup:
     """Releases that gave another correct result, which only the jobs that they stored keep."""
     documents = ""
     """YAML documents for `store`. TARGET stands for `url`, and FOLDER for `folder`."""
+    secrets: tuple[tuple[str, str], ...] = ()
+    """The secrets that `store` stores, each with the key that `chronosctl config export` lists."""
 
     def __init__(self, node, folder, servers):
         self.node, self.folder, self._servers = node, folder, servers
@@ -89,8 +95,14 @@ class Setup:
         self.url, self.other_url = f"http://127.0.0.1:{port}", f"http://localhost:{port}"
         folder.mkdir(parents=True)
 
+    def upload_files(self):
+        """Upload what the documents refer to. This runs before `store`."""
+
     def store(self):
         self.create(self.documents)
+
+    def make_history(self):
+        """Make the runs and keys that `use` expects. This runs after `store`."""
 
     def use(self):
         raise NotImplementedError
@@ -247,6 +259,16 @@ class Outcome:
     error: str = ""
 
 
+def assert_same(outcome, expected):
+    """Compare two outcomes. A request may have gained headers."""
+    assert not outcome.error, outcome.error
+    assert len(outcome.received) == len(expected.received), outcome.received
+    for request, former in zip(outcome.received, expected.received, strict=True):
+        headers = {name: request.headers.get(name) for name in former.headers}
+        assert replace(request, headers=headers) == former
+    assert outcome.value == expected.value
+
+
 def find_setups(package):
     """Return the setups that the modules of a package define."""
     modules = [
@@ -266,8 +288,10 @@ def releases_of(setup):
     return RELEASES[RELEASES.index(setup.since) :]
 
 
-def run_everywhere(setups, folder):
+def run_everywhere(setups, folder, *, copies=False):
     """Run the setups on each release, after an upgrade from each release, and on today's code.
+
+    With `copies`, they run only after the upgrade, and on a copy that was made with an export.
 
     Returns:
         The outcomes by setup, the code that stored it, and the code that ran it. A setup that a
@@ -281,7 +305,7 @@ def run_everywhere(setups, folder):
             chosen = [setup for setup in setups if release in (*releases_of(setup), TODAY)]
             if chosen:
                 node = _new_node(release, source, folder / f"on-{release}", servers)
-                runs.append(pool.submit(_run_on, release, node, chosen, servers))
+                runs.append(pool.submit(_run_on, release, node, chosen, servers, copies))
         return {key: outcome for run in runs for key, outcome in run.result().items()}
 
 
@@ -317,34 +341,64 @@ def _new_node(release, source, folder, servers):
     return node
 
 
-def _run_on(release, node, classes, servers):
+def _run_on(release, node, classes, servers, copies):
     folder, outcomes = node.data_dir.parent, {}
     with ExitStack() as stack:
         setups = [setup(node, folder / setup.__name__, servers) for setup in classes]
         for setup in setups:
             stack.enter_context(setup.stack)
 
-        def use_all(code):
+        def use_all(code, use=_use):
             for setup in stored:
                 setup.patience_s = BROKEN_PATIENCE_S if code in setup.broken_on else PATIENCE_S
-            for setup, outcome in _each(stored, _use).items():
+            for setup, outcome in _each(stored, use).items():
                 outcomes[type(setup), release, code] = outcome
 
         with _running(node):
-            for setup, outcome in _each(setups, lambda setup: setup.store()).items():
+            for setup, outcome in _each(setups, _store).items():
                 if isinstance(outcome, Outcome):
                     outcomes[type(setup), release, release] = outcome
             stored = [setup for setup in setups if (type(setup), release, release) not in outcomes]
-            if release == TODAY:
+            if release == TODAY and not copies:
                 use_all(TODAY)
                 return outcomes
         shutil.copytree(node.data_dir, folder / "stored")
-        with _running(node):
-            use_all(release)
+        if not copies:
+            with _running(node):
+                use_all(release)
         node.data_dir, node.source = folder / "stored", ROOT
         with _running(node):
+            exported = setups[0].chronosctl("config", "export") if copies else ""
             use_all(TODAY)
+        if copies:
+            node.data_dir = folder / "copy"
+            with _running(node):
+                _apply_export(exported, setups, folder)
+                use_all(COPY, _use_copy)
     return outcomes
+
+
+def _store(setup):
+    setup.upload_files()
+    setup.store()
+    setup.make_history()
+
+
+def _apply_export(exported, setups, folder):
+    for setup in setups:
+        setup.upload_files()
+    secrets = {key: setup.fill(value) for setup in setups for key, value in setup.secrets}
+    listed = {key: value for key, value in secrets.items() if f"#   {key}\n" in exported}
+    (folder / "secrets.json").write_text(json.dumps(listed))
+    (folder / "export.yaml").write_text(exported)
+    setups[0].chronosctl(
+        "apply", "-f", folder / "export.yaml", "--secrets", folder / "secrets.json"
+    )
+
+
+def _use_copy(setup):
+    setup.make_history()
+    return _use(setup)
 
 
 @contextmanager

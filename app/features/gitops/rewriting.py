@@ -14,6 +14,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.upgrade_fields import spec_without_upgrade_values
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.workflows import workflow_document
@@ -57,6 +58,7 @@ def _read(part: str) -> Document | None:
 
 
 def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+    job = structs.replace(job, spec=spec_without_upgrade_values(job.spec))
     if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
         part = workflow_source_text({**now, SOURCE: part})

@@ -10,6 +10,7 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 from app.features.executions.schemas import Status
 from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.health import HealthName
 
 
@@ -178,6 +179,10 @@ class JobDocument(ResponseModel):
     at_most_once: the run ends as unknown. effect_once: it is repeated only if `webhook.status_url`
     reports that the target has not seen it.
     """
+    repeatable: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[
         Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]
     ]
@@ -203,6 +208,14 @@ class JobDocument(ResponseModel):
     """
     mail_output: NotRequired[Annotated[bool | str, Field(default=False)]]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether the log of a shell command tells standard error from standard output. Lines that it
+    writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[Annotated[list[Behavior], Field(default=[])]]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[

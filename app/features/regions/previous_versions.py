@@ -10,6 +10,7 @@ from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
 from engine.history.readable import Readable
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.upgrade_fields import without_upgrade_values
 from engine.model.resource import Resource
 from engine.state.replicas import (
     UNREVIEWED_BIT,
@@ -48,7 +49,7 @@ class PreviousVersionFinder:
             return None
         body = {
             name: value
-            for name, value in recorded["config"].items()
+            for name, value in without_upgrade_values(recorded["config"], thing.spec).items()
             if name not in REGION_LOCAL_FIELDS
         }
         body["enabled"] = fingerprint_is_enabled(replica.mark)

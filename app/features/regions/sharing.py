@@ -16,6 +16,7 @@ from engine.model.calendar import Calendar
 from engine.model.credentials.literal_secrets import redacted_part
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.upgrade_fields import spec_without_upgrade_values, without_upgrade_values
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
 from engine.state.replicas import CALENDAR, JOB, SHARED, ReplicatedDocument
@@ -130,7 +131,8 @@ def body_of(resource: ReplicatedDocument) -> Document:
         HoldsSecret: the document contains a secret.
     """
     if isinstance(resource, Job):
-        body = job_document(resource)
+        # Each region's own upgrade writes its values, and a region that awaits one rejects them.
+        body = without_upgrade_values(job_document(resource), resource.spec)
         _check_secrets(resource, body)
         body = {name: value for name, value in body.items() if name not in REGION_LOCAL_FIELDS}
         if resource.spec.written:
@@ -168,7 +170,7 @@ def _check_secrets(job: Job, document: Document) -> None:
             f"{error.problems[0].field}"
         ) from None
     spec = structs.replace(spec, written=job.spec.written, has_expressions=job.spec.has_expressions)
-    if spec != job.spec:
+    if spec != spec_without_upgrade_values(job.spec):
         raise HoldsSecret(
             "the job is not replicated to other regions because its URL or headers contain a secret"
         )

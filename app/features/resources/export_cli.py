@@ -127,16 +127,29 @@ def _jobs(
     client: ApiClient, namespace: str | None, host: str | None, *, compact: bool
 ) -> list[Any]:
     """Return the jobs. Those whose fire times derive from their ID get it as their seed."""
-    jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=compact or None)]
-    seeded = [job for job in jobs if depends_on_job_id(job["schedule"])]
-    if seeded and _accepts_seeds(client):
-        for job in seeded:
-            job.get("compact", job).setdefault("schedule_seed", job["id"])
+    if not (compact or _has_compact_form(client)):
+        return [*client.jobs.list(namespace=namespace, host=host)]
+    jobs: list[Any] = [*client.jobs.list(namespace=namespace, host=host, compact=True)]
+    for job in jobs:
+        if depends_on_job_id(job["schedule"]):
+            (job["compact"] if compact else job).setdefault("schedule_seed", job["id"])
+        for name in _fields_that_differ_when_written(job):
+            if name not in job["compact"]:
+                del job[name]
     return jobs
 
 
-def _accepts_seeds(client: ApiClient) -> bool:
-    """Return whether the node knows `schedule_seed`, which came with the parameter `compact`."""
+def _fields_that_differ_when_written(job: Document) -> tuple[str, ...]:
+    """Return the fields of a job whose default has another effect if a document states it."""
+    if job.get("webhook"):  # a stated policy also retries responses such as 404
+        return ("retry_policy",)
+    if job["dispatch"].get("kubernetes", {}).get("cronjob"):  # they replace the CronJob's own
+        return "retry_policy", "timeout"
+    return ()
+
+
+def _has_compact_form(client: ApiClient) -> bool:
+    """Return whether the node knows the parameter `compact`, and with it `schedule_seed`."""
     try:
         client.jobs.list(compact=True, limit=1).first()
     except ApiError as error:

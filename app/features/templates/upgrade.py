@@ -34,6 +34,7 @@ from engine.model.credentials.redaction import (
 from engine.model.jobs.document import Defaults, job_document
 from engine.model.jobs.job import Document, Job, WebhookAuth
 from engine.model.jobs.target_document import auth_document
+from engine.model.jobs.upgrade_fields import without_upgrade_values
 from engine.model.templates.template import Template, Variable, VariableType
 from engine.model.templates.template_document import sample_values, validate_template_values
 from engine.model.templates.template_rendering import recover_values
@@ -367,6 +368,7 @@ def _normalized_document(
 
 def _unredacted_document(job: Job, document: Document) -> Document:
     """Return a job's comparable fields, with its secrets unredacted."""
+    document = without_upgrade_values(document, job.spec)
     fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
     if isinstance(fields.get("webhook"), Mapping):
         fields["webhook"] = fields["webhook"] | unredacted_webhook(job.spec.webhook)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from engine.core.system.files import anonymous_file
-from engine.dispatch.commands.order import CommandSettings, Order
+from engine.dispatch.commands.order import DEFAULT_VARIABLES, CommandSettings, Order
 from engine.dispatch.commands.shim import FIRST_FILE
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.command import Command
@@ -22,7 +22,7 @@ from engine.model.targets.shell_command import Line
 SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
-_SYSTEM_ENV_FILES: Final = ("/etc/environment", "/etc/default/locale")
+_SYSTEM_ENV_FILES: Final = ("etc/environment", "etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=([^#]*).*")
 """Matches a variable as pam_env reads it for cron: a `#` starts a comment, even within quotes."""
 _NEEDS_DESCRIPTOR: Final = re.compile(
@@ -179,7 +179,8 @@ def command_environment(
     """Return the environment variables for a command whose secrets are already resolved."""
     usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
     return {
-        **_system_environment(),
+        **DEFAULT_VARIABLES,
+        **system_environment(),
         **usual,
         OUTPUT_VARIABLE: output_file,
         **command.env,
@@ -188,9 +189,9 @@ def command_environment(
     }
 
 
-def _system_environment() -> dict[str, str]:
+def system_environment(root: Path = Path("/")) -> dict[str, str]:
     """Return the variables that the machine sets for every login, such as the locale."""
-    return dict(variable for path in _SYSTEM_ENV_FILES for variable in _read_env_file(Path(path)))
+    return dict(variable for path in _SYSTEM_ENV_FILES for variable in _read_env_file(root / path))
 
 
 def _read_env_file(path: Path) -> Iterator[tuple[str, str]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
@@ -13,8 +13,8 @@ from engine.dispatch.commands.guards import with_marked_guards
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
 from engine.logs.store import LogId
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import grace_us
-from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 
 LeaseEnd: TypeAlias = Callable[[], float]
 """Returns the value of `time.monotonic()` until which a command may run."""
+DEFAULT_VARIABLES: Final = {"PYTHONUNBUFFERED": "1"}
+"""The variables that a job can replace. Python would otherwise hold back what it prints to a pipe,
+and lose it if the command is terminated."""
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,7 +37,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     holds their values by `namespace/name`. The machine that runs the command substitutes them and
     redacts them from the output, as it does the `sensitive` values that `options` contain. With
     `captures_output`, standard output is also returned separately, for later workflow steps.
-    `merges_streams` keeps the exact order of the output of a job that an earlier release stored.
+    `merges_streams` sends both streams through one pipe, which keeps their exact order.
     """
 
     execution_id: ExecutionId
@@ -53,6 +56,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     sensitive: tuple[str, ...] = ()
     merges_streams: bool = False
     needs_slot: bool = True
+    stores_log: bool = True
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -158,12 +162,10 @@ def order_of(request: Request) -> Order:
     """Build the request that tells a node or worker to run an attempt of a command job."""
     execution, spec = request.execution, request.job.spec
     assert spec.target is not None
-    is_unedited = request.job.upgraded_version == request.job.version > 0
     # The cluster enforces `max_wait`, and workers of earlier releases would refuse it.
     options = {name: value for name, value in spec.target.options.items() if name != "max_wait"}
-    is_from_0_1_0 = request.job.upgraded_from is EarlierRelease.V0_1_0
-    if is_from_0_1_0 and options.get("run", "").startswith("#!"):
-        options["run"] = " " + options["run"]  # to that release, a shebang line was a comment
+    if request.job.keeps(Behavior.SHEBANG_IS_COMMENT) and options.get("run", "").startswith("#!"):
+        options["run"] = " " + options["run"]
     as_cron = spec.as_cron and spec.protocol == "command"
     # With retries or its own success codes, a job has said what a failed guard means.
     has_guards = as_cron and spec.retry_policy.max_attempts == 1 and "success_codes" not in options
@@ -183,5 +185,6 @@ def order_of(request: Request) -> Order:
         root=execution.root,
         semaphores=spec.semaphores,
         captures_output=execution.captures_output,
-        merges_streams=is_unedited and not execution.captures_output,
+        merges_streams=not (spec.separate_streams or execution.captures_output),
+        stores_log=spec.stores_log,
     )

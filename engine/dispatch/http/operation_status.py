@@ -36,7 +36,7 @@ RUNNING_WORDS: Final = frozenset(
         *("provisioning", "starting", "executing", "retrying", "paused", "suspended"),
     }
 )
-"""For a job of release 0.1.0, which took every other state for the end, such as `ready`."""
+"""For a job with `unknown_state_is_success`, which takes every other state for the end."""
 WORD_MAX: Final = 100
 _SEPARATORS: Final = re.compile(r"[\s_-]")
 
@@ -52,7 +52,7 @@ class OperationState(Enum):
 
 
 def operation_state(
-    body: bytes, notes: ResponseMetadata, *, is_from_0_1_0: bool = False
+    body: bytes, notes: ResponseMetadata, *, accepts_unknown: bool = False
 ) -> tuple[OperationState, str]:
     """Return the operation state in a status response, and the service's name for a failure."""
     plain = decompress_body(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
@@ -72,7 +72,7 @@ def operation_state(
             return OperationState.FAILED, state
     if all(_normalized(state) in SUCCESS_WORDS for state in states):
         return OperationState.SUCCEEDED, ""
-    if is_from_0_1_0 and RUNNING_WORDS.isdisjoint(map(_normalized, states)):
+    if accepts_unknown and RUNNING_WORDS.isdisjoint(map(_normalized, states)):
         return OperationState.SUCCEEDED, ""
     return OperationState.RUNNING, ""
 

@@ -85,7 +85,8 @@ class CommandDispatcher(AsyncDispatcher):
         """Run an attempt's command and return its result."""
         order, started_us = order_of(request), self._clock.now_us()
         begun_us = self._clock.monotonic_us()
-        command, log = order.command, LogWriter(self._logs, order.log_id)
+        command = order.command
+        log = LogWriter(self._logs if order.stores_log else None, order.log_id)
         with self._leases.hold(order.execution_id, order.attempt, order.grace_s) as lease:
             ran = await self._runner.run(order, log, lease.end)
         if ran.is_lost and lease.revoked_for:
@@ -110,6 +111,8 @@ def result_of_run(
     if ran.is_lost:
         outcome = AttemptOutcome.LOST
     report = ran.report
+    if not order.stores_log:  # a worker of release 0.1.4 finds a cause nevertheless
+        report = structs.replace(report, cause_line="", cause_line_number=0)
     if ran.cpu_us or ran.memory_bytes:
         report = structs.replace(
             report, cpu_us=ran.cpu_us, peak_memory_bytes=ran.memory_bytes or None

@@ -11,6 +11,7 @@ CANARY_FIELDS: Final = frozenset(
     {
         *("webhook", "report", "target", "steps", "secrets", "written", "description"),
         *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
+        *("separate_streams", "keep_log", "compatibility", "set_by_upgrade"),
     }
 )
 """Job fields in which a canary's two versions may differ: those that define what a run does."""

@@ -18,10 +18,14 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
     with suppress(InvalidDocument):
         required = {"name": job.name, "schedule": job.spec.schedule, **_target(job, full, defaults)}
         options = _differences(full, _usual(required, defaults))
-        if job.spec.calls_a_url and is_explicit(job.spec, "retry_policy"):  # it retries more errors
+        # A stated policy retries more responses, and replaces the one of a CronJob.
+        is_policy_special = job.spec.calls_a_url or job.spec.protocol == "kubernetes"
+        if is_policy_special and is_explicit(job.spec, "retry_policy"):
             options.setdefault("retry_policy", {"max_attempts": job.spec.retry_policy.max_attempts})
         if "timeout" in job.spec.written:  # it states the default, as a policy may require
             options["timeout"] = full["timeout"]
+        if "command" in required and not job.spec.repeatable:  # or the short form would be
+            options["guarantee"] = full["guarantee"]
         compact = required | {
             name: value
             for name, value in options.items()

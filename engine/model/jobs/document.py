@@ -49,6 +49,7 @@ from engine.model.jobs.job import (
 from engine.model.jobs.region_config import read_region_config, region_config_document
 from engine.model.jobs.short_form import expanded
 from engine.model.jobs.target_document import read_target, target_document
+from engine.model.jobs.upgrade_fields import with_upgrade_fields
 from engine.model.machine import Machine
 from engine.model.runs.inputs import evaluates_expressions, run_values_read
 from engine.model.validation.reader import NAME, Reader, shown
@@ -142,6 +143,7 @@ def parse_job(
     spec = structs.replace(
         timed,
         guarantee=guarantee,
+        repeatable=reader.flag("repeatable", False) and guarantee is Guarantee.AT_MOST_ONCE,
         name=name or "-",
         namespace=namespace,
         description=reader.text("description"),
@@ -169,7 +171,9 @@ def parse_job(
         schedule_seed=(stored.spec if stored else timed).schedule_seed,
         as_cron=reader.flag("as_cron", False),
         mail_output=_mail_output(reader),
+        keep_log=reader.flag("keep_log", False),
     )
+    spec = with_upgrade_fields(reader, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
     if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):
@@ -445,6 +449,7 @@ def job_document(
         "timeout": format_duration(spec.timeout_us),
         "concurrency": str(spec.concurrency),
         "guarantee": str(spec.guarantee),
+        **({"repeatable": True} if spec.repeatable else {}),
         "missed_run_policy": str(spec.missed_run_policy),
         "catch_up_window": None if spec.catch_up_us is None else format_duration(spec.catch_up_us),
         "tags": dict(spec.tags),
@@ -465,6 +470,9 @@ def job_document(
         **({"as_cron": True} if spec.as_cron else {}),
         **({"mail_output": spec.mail_output} if spec.mail_output else {}),
         **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),
+        **({"separate_streams": True} if spec.separate_streams else {}),
+        **({"keep_log": True} if spec.keep_log else {}),
+        **({"compatibility": [*map(str, spec.compatibility)]} if spec.compatibility else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

@@ -20,6 +20,7 @@ from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import (
     NO_RETRY_POLICY,
+    READ_BACK_FIELD,
     Document,
     JobSpec,
     ReportOrder,
@@ -78,6 +79,7 @@ FIELDS: Final = (
     _field("timeout", "timeout_us"),
     _field("concurrency"),
     _field("guarantee"),
+    _field("repeatable"),
     _field("missed_run_policy"),
     _field("catch_up_window", "catch_up_us"),
     _field("tags"),
@@ -97,6 +99,9 @@ FIELDS: Final = (
     _field("as_cron"),
     _field("mail_output"),
     _field("schedule_seed"),
+    _field("separate_streams"),
+    _field("keep_log"),
+    _field("compatibility"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)
@@ -104,8 +109,6 @@ _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
 ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
 """The fields that every job document shows, whether or not the user set them."""
 _POLICY: Final = "retry_policy"
-_READ_BACK: Final = "updated_at"
-"""The field that marks a document as read back from the API, with all defaults filled in."""
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
 
 
@@ -124,7 +127,7 @@ def explicit_field_markers(
         said: the part of the document that the user wrote, if the rest came from the stored job.
     """
     document = _normalize_aliases(expanded(document))
-    is_read_back = stored is not None and (said is not None or _READ_BACK in document)
+    is_read_back = stored is not None and (said is not None or READ_BACK_FIELD in document)
     user_document = _normalize_aliases(said) if said is not None else document
     written_keys = user_document.keys() if not is_read_back or said is not None else ()
     markers = []

@@ -12,9 +12,11 @@ from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.jobs.canary import Pins, ScheduleSpan
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.jobs.region_config import RegionConfig
+from engine.model.jobs.release_marks import MARKED_BEHAVIORS, EarlierRelease
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
@@ -252,7 +254,13 @@ class JobSpec(Value, frozen=True, kw_only=True):
         metrics: the metrics to take from each response, ordered by name.
         as_cron: whether the command belongs to its machine; see `engine.state.machines`.
         mail_output: the recipients of what a run prints, or True for the job's alert channels.
+        repeatable: whether a repair of all work may repeat an `at_most_once` job without `force`.
         schedule_seed: replaces the job's ID in deriving fire times, so that an export keeps them.
+        separate_streams: whether a shell command's log tells standard error from standard output,
+            which loses their exact order.
+        keep_log: whether a command with `output: 0` has a log nevertheless.
+        compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
+        set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
 
     name: str
@@ -297,6 +305,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
     as_cron: bool = False
     mail_output: str | bool = False
     schedule_seed: str = ""
+    repeatable: bool = False
+    separate_streams: bool = False
+    keep_log: bool = False
+    compatibility: tuple[Behavior, ...] = ()
+    set_by_upgrade: tuple[str, ...] = ()
 
     @property
     def declared_inputs(self) -> tuple[Input, ...]:
@@ -398,6 +411,16 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.target is not None and self.target.protocol == WORKFLOW
 
     @property
+    def runs_shell(self) -> bool:
+        """Whether the job runs a shell command, on a node, a worker or an SSH host."""
+        return self.protocol in (COMMAND, "ssh")
+
+    @property
+    def stores_log(self) -> bool:
+        """Whether the job's output is stored. With `output: 0`, it may hold personal data."""
+        return self.keep_log or self.target is None or self.target.options.get("output") != 0
+
+    @property
     def has_remote_work(self) -> bool:
         """Whether an attempt starts work that a server runs on its own, such as a container."""
         return self.protocol in ("cloudrun", "container", "kubernetes")
@@ -464,17 +487,6 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return "WRITE" if self.report else self.webhook.method
 
 
-class EarlierRelease(StrEnum):
-    """A release from which a cluster was upgraded.
-
-    A job of either 0.1.0 counts as one of 0.1.2 once its request is edited.
-    """
-
-    V0_1_0 = "0.1.0"
-    V0_1_2 = "0.1.2"
-    V0_1_3 = "0.1.3"
-
-
 TEMPLATE_TAG: Final = "chronos-template"
 """The tag that names the template from which a job was created."""
 
@@ -517,9 +529,8 @@ class Job(Value, frozen=True, kw_only=True):
     pinned: Pins = ()
     """The fire times that stay where they were decided, although the calendar has changed."""
     upgraded_from: EarlierRelease | None = None
-    """The release that last ran the job. Where releases differ, the job keeps that behavior."""
     upgraded_version: int = 0
-    """The job's version at that time."""
+    """With `upgraded_from`, the job's mark until it is converted; see `release_marks`."""
     is_last_in_namespace: bool = False
     """Marks the former version with which open runs finish after the job has moved."""
     secret_holders: tuple[SecretHolder, ...] | None = None
@@ -531,7 +542,12 @@ class Job(Value, frozen=True, kw_only=True):
         target = self.spec.target
         if target and (text := target.options.get("max_wait")):
             return parse_duration(text)
-        return self.spec.catch_up_us if self.upgraded_from is EarlierRelease.V0_1_3 else None
+        return self.spec.catch_up_us if self.keeps(Behavior.CATCH_UP_LIMITS_WORKER_WAIT) else None
+
+    def keeps(self, behavior: Behavior) -> bool:
+        """Return whether the job keeps a behavior of an earlier release."""
+        is_unconverted = behavior in MARKED_BEHAVIORS[self.upgraded_from]
+        return is_unconverted or behavior in self.spec.compatibility
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""
@@ -567,3 +583,5 @@ def unsaved_job(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id:
 
 Document = dict[str, Any]
 """A JSON object in the form that users read and write."""
+READ_BACK_FIELD: Final = "updated_at"
+"""The field that marks a document as read back from the API, with all defaults filled in."""

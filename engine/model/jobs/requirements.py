@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.dependencies import Condition, Dependencies
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status
@@ -71,8 +72,8 @@ def required_work(
     """Return the work in an upstream's timeline that a job needs for the fire time `at`."""
     if not upstream.spec.has_schedule:
         start = _required_start(upstream, timeline, own, at)
-        # Earlier releases accepted one old success, such as that of a job which sets something up.
-        if start.run or not (job.upgraded_from and job.spec.accepts_stand_ins):
+        accepts_old = job.keeps(Behavior.OLD_MANUAL_SUCCESS_COUNTS) and job.spec.accepts_stand_ins
+        if start.run or not accepts_old:
             return [start]
     latest = latest_work(upstream.id, timeline, at)
     if not (job.spec.dependencies and job.spec.dependencies.every_fire_time):

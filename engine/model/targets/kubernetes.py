@@ -13,7 +13,7 @@ from engine.core import limits
 from engine.model.connection import connection_of
 from engine.model.targets import protocol
 from engine.model.targets.server import Server
-from engine.model.targets.shell_command import holds_secret
+from engine.model.targets.shell_command import OutputLimit, holds_secret
 from engine.model.validation.checked import Duration
 
 Json: TypeAlias = dict[str, Any]
@@ -65,8 +65,7 @@ class Kubernetes(Server):
     keep: Duration = ""
     """How long a finished Job stays in the Kubernetes cluster, such as 1d. Defaults to the
     manifest's setting, or else one hour."""
-    output: Annotated[int, Field(ge=0, le=limits.COMMAND_OUTPUT.maximum)] = 16 * 1024
-    """The characters in the run's excerpt of its log, from the beginning and the end."""
+    output: OutputLimit = 16 * 1024
 
     @classmethod
     def expands_dollars(cls, field: str) -> bool:

@@ -36,7 +36,8 @@ OutputLimit: TypeAlias = Annotated[
         ge=0,
         le=limits.COMMAND_OUTPUT.maximum,
         description=(
-            "The characters in the run's excerpt of its log, from the beginning and the end."
+            "The characters in the run's excerpt of its log, from the beginning and the end. "
+            "With 0, no log is stored either, unless the job sets keep_log."
         ),
     ),
 ]

@@ -19,6 +19,7 @@ from msgspec import UNSET, UnsetType, structs
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target
 from engine.model.targets import options_of
 from engine.model.targets.workflow import (
@@ -289,6 +290,12 @@ def step_job(workflow: Job, node: str) -> Job | None:
     target = workflow.spec.target
     if target and spec.calls_a_url and not target.options["nodes"][node].get("retry_policy"):
         spec = structs.replace(spec, written=(NO_RETRY_POLICY,))
+    spec = structs.replace(
+        spec,
+        separate_streams=workflow.spec.separate_streams,
+        keep_log=workflow.spec.keep_log,
+        compatibility=tuple(filter(workflow.keeps, Behavior)),
+    )
     return Job(
         id=step_job_id(workflow.id, node),
         spec=spec,
@@ -298,6 +305,4 @@ def step_job(workflow: Job, node: str) -> Job | None:
         created_at=workflow.created_at,
         updated_at=workflow.updated_at,
         updated_by=workflow.updated_by,
-        upgraded_from=workflow.upgraded_from,
-        upgraded_version=workflow.upgraded_version,
     )

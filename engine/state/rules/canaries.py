@@ -16,6 +16,7 @@ from engine.state.messages.canaries import (
     RaiseCanary,
 )
 from engine.state.messages.jobs import JobUpdated
+from engine.state.released.stored_jobs import with_mark_after_rollback
 from engine.state.rules.endings import (
     backfill_cancellation,
     prune_former_versions,
@@ -99,8 +100,9 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         updated_by=context.actor,
         approved_by=job.approved_by if command.is_promoted else "",
         past=handover.past if handover else job.past,
-        upgraded_from=(None if command.is_promoted else before.upgraded_from) or job.upgraded_from,
     )
+    if not command.is_promoted:
+        changed = with_mark_after_rollback(changed, before)
     comment = KEPT_PREFIX if command.is_promoted else f"rollback to version {canary.base}"
     yield JobUpdated(
         job=changed,

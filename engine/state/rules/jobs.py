@@ -8,7 +8,7 @@ from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
 from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule, Pins
 from engine.model.jobs.interning import intern_jobs
-from engine.model.jobs.job import EarlierRelease, Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import ScopeKind
 from engine.model.runs.reason import Reason
 from engine.state.messages import Accepted, Rejected
@@ -30,6 +30,7 @@ from engine.state.messages.jobs import (
 )
 from engine.state.pause_index import pauses_for, remove_pause
 from engine.state.referrers import index_steps, unindex_steps
+from engine.state.released.stored_jobs import with_mark_after_edit
 from engine.state.rules.calendars import record_missed
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
@@ -272,9 +273,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         pinned=_pins_after(job, command),
         secret_holders=holders,
     )
-    if job.upgraded_from is EarlierRelease.V0_1_0 and not job.spec.has_same_request(command.spec):
-        changed = structs.replace(changed, upgraded_from=EarlierRelease.V0_1_2)
-    changed = with_review(changed, review, context.actor)
+    changed = with_review(with_mark_after_edit(changed, job), review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)
     if job.enabled and not command.enabled:

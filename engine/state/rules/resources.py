@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from msgspec import structs
-
 from engine.core.ids import JobId
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.jobs.job import JobSpec
@@ -17,7 +15,6 @@ from engine.model.resource import (
     BACKUP,
     CONNECTION,
     EXPERIMENT,
-    FROM_0_1_2,
     NAMESPACE,
     REPOSITORY,
     SECRET,
@@ -27,7 +24,6 @@ from engine.model.resource import (
     key_of,
 )
 from engine.state import caps
-from engine.state.levels import Rules
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
     ApplyResources,
@@ -188,14 +184,6 @@ def deleted(state: State, event: ResourceDeleted) -> None:
         state.backups.pop(event.resource.name, None)
     elif event.resource.kind == EXPERIMENT:
         state.trials.pop(event.resource.key.partition("/")[2], None)
-
-
-def mark_stored_rules(state: State, earlier: Rules) -> None:
-    """Mark the alert rules whose scope 0.1.3 would have narrowed, if the cluster skips it."""
-    if not earlier.is_0_1_3_or_later:
-        for key, rule in state.resources.items():
-            if rule.kind == "rule" and not (rule.body.get("jobs") or rule.body.get("tags")):
-                state.resources[key] = structs.replace(rule, own=rule.own | {FROM_0_1_2: True})
 
 
 def reject_missing_references(state: State, spec: JobSpec) -> Rejected | None:

@@ -19,7 +19,7 @@ from engine.dispatch.http.async_targets import (
     with_callback,
 )
 from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
-from engine.model.jobs.job import EarlierRelease
+from engine.model.jobs.compatibility import Behavior
 from engine.model.runs.execution import AttemptOutcome, Execution, Lease, Status, Trigger
 from tests.kit.jobs import SECOND, known, spec
 
@@ -190,15 +190,16 @@ def _status() -> dict[str, Any]:
     return {"url": "http://a.example/s", "accepted": {"timeout": "1m"}}
 
 
-@pytest.mark.parametrize("release", [None, EarlierRelease.V0_1_0])
+@pytest.mark.parametrize("behaviors", [(), (Behavior.UNKNOWN_STATE_IS_SUCCESS,)])
 @pytest.mark.parametrize(
     ("body", "ended"),
     [(b'{"state": "ready"}', True), (b'{"rows": 3}', True), (b'{"state": "waiting"}', False)],
 )
-def test_only_a_job_of_the_first_release_ends_with_an_unknown_state(release, body, ended):
+def test_only_a_job_that_says_so_ends_with_an_unknown_state(behaviors, body, ended):
     request = async_request(Lease(status_url=URL, expects_state=True))
-    request = structs.replace(request, job=structs.replace(request.job, upgraded_from=release))
+    job_spec = structs.replace(request.job.spec, compatibility=behaviors)
+    request = structs.replace(request, job=structs.replace(request.job, spec=job_spec))
     verdict = interpret_async_response(
         request, 200, ResponseMetadata(), body, (GOOD, ""), is_lasting=False, now_us=SECOND
     )
-    assert (verdict.outcome is GOOD and not verdict.lease) == (ended and bool(release))
+    assert (verdict.outcome is GOOD and not verdict.lease) == (ended and bool(behaviors))

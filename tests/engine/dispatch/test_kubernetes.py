@@ -7,13 +7,11 @@ from typing import Any
 
 import httpx
 import pytest
-from msgspec import structs
 
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.kubernetes.api import lines_of
 from engine.dispatch.protocols.kubernetes.job import EMPTY, inherited_fields, job_manifest
 from engine.dispatch.protocols.kubernetes.pods import pod_of
-from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.targets import options_of
 from engine.model.targets.kubernetes import Kubernetes, template_in
@@ -23,13 +21,13 @@ POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
 
 
 def build_manifest(
-    template: dict[str, Any] = EMPTY, release=None, **options: Any
+    template: dict[str, Any] = EMPTY, compatibility=None, **options: Any
 ) -> dict[str, Any]:
     """Return the Job manifest for a run."""
     options = {"connection": "cluster", **options}
     dispatch = {"type": "kubernetes", "kubernetes": options}
-    job = known("job_1", spec("etl", webhook=None, dispatch=dispatch, timeout="90s"))
-    job = structs.replace(job, upgraded_from=release)
+    fields = {"dispatch": dispatch, "timeout": "90s", "compatibility": compatibility}
+    job = known("job_1", spec("etl", webhook=None, **fields))
     run = Execution(
         id="exe_1",
         job_id=job.id,
@@ -49,10 +47,10 @@ def first(job: dict[str, Any]) -> dict[str, Any]:
     return container
 
 
-@pytest.mark.parametrize("release", [None, *EarlierRelease])
-def test_only_a_job_of_release_0_1_3_leaves_retries_to_its_cronjob(release):
-    job = build_manifest({"spec": {"backoffLimit": 2, "template": POD}}, release, cronjob="old")
-    assert ("backoffLimit" in inherited_fields(job)) == (release == "0.1.3")
+@pytest.mark.parametrize("behaviors", [[], ["cronjob_decides_retries"]])
+def test_only_a_job_that_says_so_leaves_retries_to_its_cronjob(behaviors):
+    job = build_manifest({"spec": {"backoffLimit": 2, "template": POD}}, behaviors, cronjob="old")
+    assert ("backoffLimit" in inherited_fields(job)) == bool(behaviors)
 
 
 def test_an_image_becomes_a_job_that_is_tried_once() -> None:

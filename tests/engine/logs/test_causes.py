@@ -26,11 +26,15 @@ async def cause_line(lines):
     return (await writer.finish(finds_cause=True)).cause_line
 
 
-async def test_real_failures_get_their_cause_and_only_equal_ones_share_it():
+@pytest.mark.parametrize("is_merged", [False, True])
+async def test_real_failures_get_their_cause_and_only_equal_ones_share_it(is_merged):
     groups, wrong = defaultdict(set), []
     for path in sorted(FOLDER.glob("*.json")):
         case = json.loads(path.read_text(encoding="utf-8"))
-        first, second = [await cause_line(run) for run in case["failures"]]
+        first, second = [
+            await cause_line([("out" if is_merged else stream, text) for stream, text in run])
+            for run in case["failures"]
+        ]
         is_right = first in [plain_line(text).strip() for text in case["causes"]]
         if not is_right or Cause.of_line(first).masked != Cause.of_line(second).masked:
             wrong.append(path.name)

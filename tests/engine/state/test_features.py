@@ -67,6 +67,7 @@ def test_every_field_of_a_job_has_a_level() -> None:
         "on_closed",
         "has_escapes",
         "has_expressions",
+        "set_by_upgrade",
     }
 
 

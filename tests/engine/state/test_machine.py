@@ -123,7 +123,7 @@ def test_jobs_keep_the_release_of_their_nodes_if_a_peer_never_started(level, rel
     follower = decode_state(encode_state(machine.state, 6))
     follower.replaced_level = 0  # as after a snapshot from a node of the earlier release
     known = machine.state.replaced_level
-    entry = Entry(at=0, actor="n1", request_id="", command=Barrier(), replaced_level=known)
+    entry = Entry(at=0, actor="n1", request_id="", command=Barrier(), level=6, replaced_level=known)
     for state in (machine.state, follower):
         apply(state, state.applied_index + 1, decode(encode(entry)))
     assert follower == machine.state

@@ -35,6 +35,7 @@ class AmountInYaml(Setup):
 class TeamRuleForTheCluster(Setup):
     """An administrator's rule without selectors pages one team for the jobs of all."""
 
+    secrets = (("channel/sre/pager.address", "TARGET/pager"),)
     since = "0.1.0-chronos-cron"
     differs_on = ("0.1.0-chronos-cron", "0.1.2")
     documents = """
@@ -134,6 +135,7 @@ class ShebangAsAComment(Setup):
 class ResponsesAsStepOutputs(Setup):
     """A workflow passes on a table, a log and an amount. Its file is applied before each run."""
 
+    secrets = (("connection/default/stock.password", PASSWORD),)
     since = "0.1.0-chronos-cron"
     differs_on = ("0.1.0-chronos-cron",)
     workflow = """

@@ -6,6 +6,7 @@ from tests.kit.setups import Setup
 
 
 class RetriedRequest(Setup):
+    secrets = (("job/default/close-orders.webhook.auth.password", "open-sesame"),)
     documents = """
         name: close-orders
         schedule: "@yearly"
@@ -28,6 +29,10 @@ class RetriedRequest(Setup):
 
 
 class RequestWithSecrets(Setup):
+    secrets = (
+        ("secret/default/report-token.value", "a-secret-value"),
+        ("connection/default/reports.password", "a-bearer-token"),
+    )
     since = "0.1.0-chronos-cron"
     documents = """
 {kind: secret, name: report-token, value: a-secret-value}
@@ -48,6 +53,20 @@ webhook:
     def use(self):
         self.run("send-report")
         assert self.received[0].path == "/api/reports?token=a-secret-value"
+
+
+class RefusedRequest(Setup):
+    """Without a retry policy, a response that will not change is not retried."""
+
+    since = "0.1.2"
+    documents = '{name: ask-once, schedule: "@yearly", enabled: true, webhook: {url: TARGET}}'
+
+    def respond(self, request):
+        return 404, {}, b"{}"
+
+    def use(self):
+        self.run("ask-once", "failed")
+        assert len(self.received) == 1
 
 
 class Command(Setup):
@@ -135,12 +154,15 @@ class TemplateMovedAfterAnotherEdit(Setup):
 
     since = "0.1.3"
     job = "jobs/default/annotate-deploys"
+    secrets = (("job/default/annotate-deploys.webhook.auth.token", "first"),)
 
     def store(self):
-        self.key = self.call("POST", "keys", {"name": "mover", "roles": ["operator"]})["secret"]
         values = {"grafana_url": self.url, "token": "first", "text": "deployed"}
         install = {"name": "annotate-deploys", "values": values, "enabled": False}
         self.call("POST", "templates/monitoring/grafana-annotation/install", install)
+
+    def make_history(self):
+        self.key = self.call("POST", "keys", {"name": "mover", "roles": ["operator"]})["secret"]
         self.change(token="second")
         self.call("PATCH", self.job, {"description": "Marks each deployment"})
 

@@ -35,8 +35,7 @@ class RunNowWithAnotherInput(Setup):
     def respond(self, request):
         return 404 if request.path == "/broken" else 200, {}, b"{}"
 
-    def store(self):
-        super().store()
+    def make_history(self):
         self.fire("mirrored")
         self.stop_firing("mirrored")
 
@@ -112,7 +111,6 @@ class DependencyOnSetUpJob(Setup):
 
     def store(self):
         super().store()
-        self.run("set-up")
         self.create("""
             name: after-set-up
             schedule: "@every 2s"
@@ -120,6 +118,9 @@ class DependencyOnSetUpJob(Setup):
             dependencies: [set-up]
             dispatch: {type: command, command: {run: "true"}}
         """)
+
+    def make_history(self):
+        self.run("set-up")
 
     def use(self):
         self.fire("after-set-up")
@@ -138,8 +139,7 @@ class ReportOfMissedRuns(Setup):
         {name: after-never, schedule: "@every 2s", dependencies: [never], webhook: {url: TARGET}}
     """.replace("        ", "")
 
-    def store(self):
-        super().store()
+    def make_history(self):
         self.missed = self.fire("after-never")["id"]
         self.stop_firing("after-never")
 

@@ -23,8 +23,7 @@ class ResumeAfterCorrection(Setup):
     def respond(self, request):
         return 404 if request.path == "/wrong" else 200, {}, b"{}"
 
-    def store(self):
-        super().store()
+    def make_history(self):
         self.failed = self.run("corrected", "failed")["id"]
 
     def use(self):
@@ -56,8 +55,7 @@ class RestartWithRenewedInput(Setup):
     def respond(self, request):
         return 401 if request.path == "/mail?old" else 200, {}, b"{}"
 
-    def store(self):
-        super().store()
+    def make_history(self):
         self.failed = self.run("renewed", "failed")["id"]
 
     def use(self):

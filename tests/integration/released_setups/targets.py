@@ -24,6 +24,7 @@ def database(folder):
 class StatementInAnOutage(Setup):
     """The database stops responding when the statement arrives, and is back for the retry."""
 
+    secrets = (("connection/default/ledger.password", PASSWORD),)
     since = "0.1.0-chronos-cron"
     broken_on = ("0.1.3",)
 
@@ -67,6 +68,7 @@ dispatch:
 class RedirectToADownload(Setup):
     """The location on another host repeats the account name, which is a secret."""
 
+    secrets = (("secret/default/account.value", "acme-gmbh"),)
     since = "0.1.0-chronos-cron"
     broken_on = ("0.1.3",)
     documents = """
@@ -90,6 +92,7 @@ webhook: {url: "TARGET/export/${secret:account}/daily.csv", method: GET, follow_
 class RedirectToASecondHostName(Setup):
     """The server has moved, and the secret lists both of its names."""
 
+    secrets = (("secret/default/license.value", "the-license-key"),)
     since = "0.1.2"
     broken_on = ("0.1.3",)
     documents = """
@@ -170,10 +173,13 @@ class PluginOnALargeResponse(Setup):
         webhook: {url: TARGET/dump, method: GET}
     """
 
+    def upload_files(self):
+        content = plugin(hook="answer", memory="2")
+        self.module = self.call("POST", "plugins/-/modules", content=content)["module"]
+
     def store(self):
-        upload = self.call("POST", "plugins/-/modules", content=plugin(hook="answer", memory="2"))
         settings = {"jobs": ["checked-download"], "on_error": "fail", "timeout": "1s"}
-        self.call("POST", "plugins", {"name": "check", "module": upload["module"]} | settings)
+        self.call("POST", "plugins", {"name": "check", "module": self.module} | settings)
         super().store()
 
     def respond(self, request):

@@ -23,6 +23,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.upgrade_fields import without_upgrade_values
 
 REIMPORT_COMMENT: Final = "imported again"
 """Comment on job versions written by a re-import, so the next import can recognize them."""
@@ -102,7 +103,8 @@ def plan_reimport(
         overwrite: resolve conflicts in favour of the source.
         has_place: whether it is known where the job should run. If not, its target is not compared.
     """
-    local = job_document(job)
+    local = without_upgrade_values(job_document(job), job.spec)
+    base = base and without_upgrade_values(base, job.spec)
     incoming = job_document(structs.replace(job, spec=spec))
     if not has_place:
         incoming, spec = with_target_of(incoming, local), job.spec

@@ -354,8 +354,9 @@ class WorkerProgram:
         attempt = HeldAttempt(order.execution_id, order.attempt)
         if attempt in self._running:  # the assignment was delivered twice
             return
+        log = LogWriter(self._logs if order.stores_log else None, order.log_id)
         running = self._running[attempt] = _RunningCommand(
-            LogWriter(self._logs, order.log_id), order.needs_slot or self._settings.limits_all
+            log, order.needs_slot or self._settings.limits_all
         )
         running.task = asyncio.create_task(self._execute(order, attempt, running))
 
@@ -366,7 +367,8 @@ class WorkerProgram:
         except asyncio.CancelledError:
             log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported
-                ran = Ran(began=True, error="terminated", output=_text(running.log.tail))
+                tail = running.log.tail if order.stores_log else b""
+                ran = Ran(began=True, error="terminated", output=_text(tail))
                 report = await running.log.finish()
                 self._record_result(attempt, began_us, structs.replace(ran, report=report))
         except Exception as error:
@@ -422,7 +424,8 @@ class WorkerProgram:
         """Report the latest output, which the state keeps for progress and for a lost attempt."""
         wrote = []
         for attempt, running in list(self._running.items())[:REPORT_MAX]:
-            if new_bytes := running.log.written - running.reported_bytes:
+            new_bytes = running.log.written - running.reported_bytes
+            if new_bytes and running.log.has_store:
                 text = _text(running.log.tail[-new_bytes:])
                 wrote.append(CommandOutput(attempt.execution_id, attempt.attempt, text))
                 running.reported_bytes += new_bytes

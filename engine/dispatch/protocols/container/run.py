@@ -15,6 +15,7 @@ from msgspec import structs
 
 from engine.core.durations import parse_duration
 from engine.dispatch.commands import Ran, order_of
+from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.output_file import READ_BYTES, with_output_file
 from engine.dispatch.commands.stdout import StdoutBuffer
@@ -255,8 +256,8 @@ def output_file(container: str) -> str:
 def container_config(options: Options, request: Request) -> dict[str, Any]:
     """Return the engine's configuration for an attempt's container."""
     execution, spec = request.execution, request.job.spec
-    env = {OUTPUT_VARIABLE: output_file(remote_work_name(execution))} | options.env
-    env |= order_of(request).variables()
+    env = DEFAULT_VARIABLES | {OUTPUT_VARIABLE: output_file(remote_work_name(execution))}
+    env |= options.env | order_of(request).variables()
     bounds = {
         "Binds": options.volumes,
         "NetworkMode": options.network,

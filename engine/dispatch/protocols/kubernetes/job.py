@@ -8,9 +8,10 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.durations import parse_duration
 from engine.dispatch.commands import order_of
+from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.dispatcher import Request
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.explicit_fields import is_explicit
-from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
@@ -48,7 +49,7 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
         field
         for field, setting in _INHERITABLE.items()
         if options.cronjob and field in spec and not is_explicit(request.job.spec, setting)
-        if field != "backoffLimit" or request.job.upgraded_from is EarlierRelease.V0_1_3
+        if field != "backoffLimit" or request.job.keeps(Behavior.CRONJOB_DECIDES_RETRIES)
     ]
     notes |= {INHERITED: ",".join(inherited)} if inherited else {}
     pod = spec["template"]["spec"]
@@ -57,7 +58,7 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
         if all(entry["name"] != OUTPUT_VARIABLE for entry in container.get("env") or ()):
             path = container.get("terminationMessagePath") or TERMINATION_MESSAGE_PATH
             _add_env(container, {OUTPUT_VARIABLE: path})
-        _add_env(container, order.variables())
+        _add_env(container, order.variables() | DEFAULT_VARIABLES)
     if options.service_account:
         pod["serviceAccountName"] = options.service_account
     if "backoffLimit" not in spec:

@@ -25,8 +25,8 @@ from engine.dispatch.secrets.redactor import secrets_of
 from engine.dispatch.stoppable import StoppableDispatcher
 from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
+from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import extra_grace_us
-from engine.model.jobs.job import EarlierRelease
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.server import hosts_of
 from engine.model.targets.ssh import Ssh as Options
@@ -56,10 +56,11 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
         """Run the job's command over SSH and report it in the same form as a local command."""
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
-        if request.job.upgraded_from is EarlierRelease.V0_1_0:  # see `order_of`
+        if request.job.keeps(Behavior.SHEBANG_IS_COMMENT):  # see `order_of`
             options = options.model_copy(update={"run": order.options["run"]})
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
-        with closing(LogWriter(self.limits.logs, order.log_id)) as log:
+        store = self.limits.logs if order.stores_log else None
+        with closing(LogWriter(store, order.log_id)) as log:
             async with self._commands.admit(order):
                 ran = await self._run_command(request, order, options, log)
             took_us = self._clock.monotonic_us() - begun_us

@@ -13,6 +13,7 @@ from typing import Final
 
 from engine.core.durations import parse_duration
 from engine.dispatch.commands.launch import interpreter_of
+from engine.dispatch.commands.order import DEFAULT_VARIABLES
 from engine.dispatch.commands.output_file import READ_BYTES
 from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.shell_command import Line
@@ -121,7 +122,7 @@ def build_ssh_script(
         marker: encloses the trailer on standard error.
         merges_streams: whether the command's standard error goes to its standard output.
     """
-    environment = {**command.env, **variables, TREE_ID: secrets.token_hex(16)}
+    environment = {**DEFAULT_VARIABLES, **command.env, **variables, TREE_ID: secrets.token_hex(16)}
     exported = " ".join(f"{name}={_quoted(value)}" for name, value in environment.items())
     interpreter = " ".join(map(_quoted, interpreter_of(command)))
     program = f'{interpreter} "$3"' if interpreter else f'{_quoted(command.shell)} -c "$1"'

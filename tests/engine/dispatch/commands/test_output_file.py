@@ -110,6 +110,12 @@ def test_no_line_is_lost_silently(seed):
     assert report.metrics.keys() <= report.outputs.keys()
 
 
-async def test_a_job_of_an_earlier_release_keeps_the_order_of_its_output():
+async def test_merged_streams_keep_the_order_of_the_output():
     merged = structs.replace(order("echo a; echo b >&2; echo c"), merges_streams=True)
     assert (await run(merged, ALL, WatchedLog())).output == "a\nb\nc\n"
+
+
+@pytest.mark.parametrize(("env", "output"), [({}, "loaded\n"), ({"PYTHONUNBUFFERED": ""}, "")])
+async def test_python_loses_no_line_when_it_is_killed_unless_the_job_buffers(env, output):
+    script = "import os; print('loaded'); os.kill(os.getpid(), 9)"
+    assert (await run_line(f'exec {sys.executable} -c "{script}"', env=env)).output == output
