@@ -27,7 +27,7 @@ from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary_document import parse_canary
 from engine.model.jobs.document import job_document
-from engine.model.jobs.short_form import with_full_target
+from engine.model.jobs.short_form import expanded_patch
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(
@@ -55,7 +55,7 @@ async def start_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     options, job = parse_canary(await read_object(request)), find_job(services, ref)
     changed = await services.gate.jobs.update(
         job.id,
-        merged(job_document(job), with_full_target(options.changes)),
+        merged(job_document(job), expanded_patch(options.changes)),
         actor=actor_of(request),
         request_id=key,
         if_version=job.version,

@@ -10,7 +10,7 @@ from app.api.merge import merged
 from app.api.problems import invalid
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document
-from engine.model.jobs.short_form import with_full_target
+from engine.model.jobs.short_form import expanded_patch
 
 SEARCHED_FIELDS: Final = ("description", "webhook", "dispatch")
 _KEYWORD_FIELDS: Final = ("type", "method")
@@ -36,7 +36,7 @@ def parse_edit(body: Document) -> BulkEdit:
         patch = body.get("change")
         if not isinstance(patch, dict) or not patch:
             raise invalid("change", "is missing or not an object", '{"timezone": "Europe/Berlin"}')
-        return BulkEdit(lambda job: merged(job, with_full_target(patch)), ", ".join(patch))
+        return BulkEdit(lambda job: merged(job, expanded_patch(patch)), ", ".join(patch))
     find, replacement = body.get("find"), body.get("replacement")
     if not isinstance(find, str) or not find:
         raise invalid("find", "is missing or not text", "the text to look for")

@@ -20,7 +20,7 @@ from engine.core import limits
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
-from engine.model.jobs.short_form import with_full_target
+from engine.model.jobs.short_form import expanded_patch
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:update", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -72,7 +72,7 @@ async def patch_job(
     `dry_run` works as it does for `PUT`.
     """
     services = services_of(request)
-    patch = with_full_target(await read_object(request))
+    patch = expanded_patch(await read_object(request))
 
     async def edit(name: str) -> Reply[EditedJob]:
         job = find_job(services, ref)

@@ -24,7 +24,7 @@ from engine.core.ids import new_request_id
 from engine.guard.policy.rules import Violation
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
-from engine.model.jobs.short_form import with_full_target
+from engine.model.jobs.short_form import expanded_patch
 from engine.model.validation.texts import value_at_path
 from engine.timing.effect import effect_of
 
@@ -83,7 +83,7 @@ async def _dry_run_write(
     options: dict[str, Any] = {"actor": actor, "request_id": new_request_id(), "dry_run": True}
     if before is None:
         return (await jobs.create([document], **options))[0]
-    patched = merged(job_document(before), with_full_target(document))
+    patched = merged(job_document(before), expanded_patch(document))
     return await jobs.update(before.id, patched, **options, said=document)
 
 

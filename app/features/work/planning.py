@@ -89,6 +89,8 @@ class RepairPlanner:
         self._open_runs = view.open_executions()
         self._contexts: dict[str, RunContext] = {}
         self._redundant = set[str]()
+        self._undone = set[str]()
+        """The work that is left out, and that no open run does either."""
         self._done_by_hand: dict[str, WorkRecord] = {}
         self._plan = RepairPlan(view.applied_index)
 
@@ -145,7 +147,7 @@ class RepairPlanner:
                 yield candidate
             else:
                 reason = "it ran in another namespace; someone who may read both can repair it"
-                self._plan.left_out.append(LeftOut(work, "cannot_run", reason))
+                self._leave_out(LeftOut(work, "cannot_run", reason))
 
     def _add(self, past: PastWork, candidate: Candidate) -> None:
         job, work, _ = candidate
@@ -172,7 +174,7 @@ class RepairPlanner:
         if isinstance(item, RepairItem) and may_resume and not self._starts_afresh(candidate):
             item = self._with_checkpoint(job, work, item)
         if isinstance(item, LeftOut):
-            self._plan.left_out.append(item)
+            self._leave_out(item)
         else:
             self._plan.items[work.key] = item
             self._plan.known |= {other.key: other for other in candidate.needs}
@@ -305,7 +307,16 @@ class RepairPlanner:
             return LeftOut(work, "blocked", f"{unmet}, and is not part of this repair")
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
+        if self._request.which == "all":  # otherwise it would run on the data that is to be redone
+            for name, works in candidate.required.items():
+                if any(other.key in self._undone for other in works):
+                    return LeftOut(work, "blocked", f"it depends on {name}, which is left out")
         return None
+
+    def _leave_out(self, left_out: LeftOut) -> None:
+        self._plan.left_out.append(left_out)
+        if left_out.code != "open":
+            self._undone.add(left_out.work.key)
 
     def _manual_run(self, candidate: Candidate) -> str:
         """Return a successful manual run that the repair of some work could duplicate, or ""."""
@@ -331,6 +342,8 @@ class RepairPlanner:
                 [job],
                 not {work.status, work.with_stand_in().status} <= {Status.FAILED, Status.SKIPPED},
             )
+        if self._request.which == "all":  # the user asks for repeats
+            senders = [sender for sender in senders if not sender.spec.repeatable]
         return had_effect and any(sender.spec.has_at_most_once_request for sender in senders)
 
     def _with_checkpoint(

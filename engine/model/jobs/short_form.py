@@ -38,7 +38,18 @@ def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[st
     if SHORT_FIELDS.isdisjoint(given):
         return given
     defaults = CRON_DEFAULTS if "command" in given else {}
+    if defaults and "guarantee" not in given:  # the user has not asked for `at_most_once`
+        defaults = defaults | {"repeatable": True}
     return {"enabled": enabled, **defaults, **with_full_target(given)}
+
+
+def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a merge patch of a job in its full form. Writing a guarantee ends `repeatable`.
+
+    >>> expanded_patch({"guarantee": "at_most_once"})
+    {'repeatable': None, 'guarantee': 'at_most_once'}
+    """
+    return ({"repeatable": None} if "guarantee" in patch else {}) | with_full_target(patch)
 
 
 def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:

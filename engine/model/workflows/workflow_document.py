@@ -198,8 +198,8 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
     settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
     if node.semaphores:
         settings["semaphores"] = [*node.semaphores]
-    if workflow.guarantee is Guarantee.AT_MOST_ONCE:
-        settings.setdefault("guarantee", workflow.guarantee.value)
+    if workflow.guarantee is Guarantee.AT_MOST_ONCE and "guarantee" not in settings:
+        settings |= {"guarantee": workflow.guarantee.value, "repeatable": workflow.repeatable}
     namespace = workflow.namespace
     dispatch = {"dispatch": {"type": protocol, protocol: node.config}}
     document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}

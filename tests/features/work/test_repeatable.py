@@ -1,0 +1,63 @@
+"""A repair of all work repeats a command unless its owner asked for `at_most_once`."""
+
+import pytest
+
+from engine.model.jobs.compact_form import compact_document
+from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
+from engine.model.jobs.job import unsaved_job
+from engine.state.features import level_needed_by
+
+ALL = {"since": "2027-03-11", "which": "all", "downstream": True}
+SHORT = {"name": "a", "schedule": "@daily", "command": "true"}
+
+
+async def add_chain(pipeline, **load):
+    default = {"guarantee": "at_most_once", "repeatable": True}
+    await pipeline.add("extract", "0 2 * * *", **default)
+    await pipeline.add("load", "0 3 * * *", dependencies=["extract"], **(load or default))
+    await pipeline.add("report", "0 6 * * *", dependencies=["load"])
+    pipeline.run_until("11 09:00")
+
+
+async def test_a_repeatable_chain_needs_no_force(pipeline):
+    await add_chain(pipeline)
+    await pipeline.repair("extract", **ALL)
+    assert pipeline.done == ["extract/11", "load/11", "report/11"]
+
+
+async def test_a_job_is_left_out_if_the_work_before_it_is(pipeline):
+    await add_chain(pipeline, guarantee="at_most_once")
+    repair = await pipeline.repair("extract", **ALL)
+    assert pipeline.done == ["extract/11"]
+    assert [work["code"] for work in repair["left_out"]] == ["needs_force", "blocked"]
+    await pipeline.repair("extract", **ALL, force=True)
+    assert pipeline.done == ["extract/11", "load/11", "report/11"]
+
+
+async def test_a_backfill_of_all_fire_times_repeats_them(pipeline):
+    await add_chain(pipeline)
+    pipeline.done.clear()
+    period = {"from": "2027-03-11T00:00:00Z", "until": "2027-03-11T08:00:00Z"}
+    await pipeline.call("jobs/default/extract/backfill", period | {"which": "all"})
+    assert pipeline.done == ["extract/11"]
+
+
+async def test_a_patch_that_writes_the_guarantee_protects_the_job(pipeline):
+    assert (await pipeline.call("jobs", SHORT))["repeatable"]
+    for patch, is_repeatable in (
+        ({"description": "x"}, True),
+        ({"guarantee": "at_most_once"}, False),
+    ):
+        job = await pipeline.call("jobs/default/a", patch, method="PATCH")
+        assert (job["guarantee"], "repeatable" in job) == ("at_most_once", is_repeatable)
+
+
+@pytest.mark.parametrize("written", [{}, {"guarantee": "at_most_once"}])
+def test_both_forms_of_an_export_say_whether_the_owner_asked(written):
+    spec, _ = parse_job(SHORT | written)
+    assert (spec.guarantee, spec.repeatable) == ("at_most_once", not written)
+    assert level_needed_by(spec)[0] == (6 if written else 7)
+    job = unsaved_job(spec)
+    full = {name: value for name, value in job_document(job).items() if name not in READ_ONLY}
+    assert parse_job(full)[0].repeatable is spec.repeatable
+    assert compact_document(job, Defaults()) == SHORT | written
