@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from pathlib import Path
+from subprocess import TimeoutExpired
 from typing import Annotated, Literal
 
 import typer
@@ -12,22 +13,24 @@ from app.cli.files import encoding
 from app.cli.local_host import local_host
 from app.cli.options import DryRun, Yes
 from app.cli.output import Output, write
-from app.cli.session import confirm, connected, print_notice, refuse
+from app.cli.session import confirm, connected, print_notice, print_warning, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.client.job_targets import host_of
 from app.client.policy_warnings import collect_warnings
 from app.config.environment import machine_name
 from app.config.machine import machine_timezone, uses_cronie
+from app.features.imports.cron_environment import CronEnvironment, read_cron_environment
 from app.features.imports.cron_switch import CronService, check_clock, mark_boot_as_seen, switch
-from app.features.imports.crontab_files import read_crontabs
+from app.features.imports.crontab_files import Upload, read_crontabs
 from app.features.imports.crontab_report import IMPORTED
 from app.features.imports.crontab_upload import CrontabResult, print_report, send_crontabs
 from app.features.imports.importers.crontab.options import CrontabOptions
-from app.features.imports.importers.crontab.origins import recorded_line
+from app.features.imports.importers.crontab.origins import CRON_VARIABLES_TAG, recorded_line
 from app.features.imports.importers.importer import ImportOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import REFUSED
+from app.features.imports.program_lookup import Lookup, look_up_programs
 from engine.core.english import counted
 
 app = typer.Typer(help="Take over this server's crontabs, or give them back.", no_args_is_help=True)
@@ -76,10 +79,15 @@ def adopt(
     with connected(context, patience_s=60, confirmed=True) as client:
         host = local_host(client, host) or local_host(client, machine_name())
         _save_channel(client, mail, namespace, dry_run=True)
-        options = _import_options(root, host, namespace, timezone)
+        environment = read_cron_environment(root)
+        # A node of release 0.1.4 refuses the option, so it is sent only if it has an effect.
+        is_usual = environment.is_default and not _has_cron_variables(client, host)
+        path = "" if is_usual else environment.path
+        options = _import_options(root, host, namespace, timezone, path)
         upload = read_crontabs(root, "", is_machine=True)
         with collect_warnings() if mail else nullcontext():  # its channel does not exist yet
             preview = send_crontabs(client, upload, options, dry_run=True)
+        lookups = _add_lookups(preview, upload, root, environment)
         print_report(preview, Output.TABLE)
         _check(preview, include_ignored=include_ignored)
         check_clock(client)
@@ -96,6 +104,8 @@ def adopt(
     if cron.is_running is False and not running:
         refuse("cron's service is not running, so neither are these lines; start it first")
     lines = counted(len(preview.source_jobs), "line")
+    write(f"unless their crontab sets PATH, lines get {environment}")
+    _report_lookups(lookups)
     write(f"{lines} can run on {host}, in the time zone {zone}")
     if dry_run:
         return
@@ -164,7 +174,40 @@ def restore(
     write(f"cron runs the crontabs of {host} again")
 
 
-def _import_options(root: Path, host: str, namespace: str, timezone: str) -> ImportOptions:
+def _add_lookups(
+    preview: CrontabResult, upload: Upload, root: Path, environment: CronEnvironment
+) -> list[Lookup]:
+    """Look up the programs of all lines, and add the results to the rows of the preview."""
+    try:
+        lookups = [*look_up_programs(root, preview.source_jobs, environment)]
+    except (OSError, TimeoutExpired) as error:
+        refuse(f"nothing was switched: the programs of the lines cannot be looked up: {error}")
+    rows = {(row["file"], row["line"]): row for row in preview.rows}
+    for lookup in lookups:
+        row = rows[upload.paths.get(lookup.line.file, lookup.line.file), lookup.line.number]
+        row["notes"].append(str(lookup))
+        row["obstacle"] = row["obstacle"] or lookup.obstacle
+    return lookups
+
+
+def _report_lookups(lookups: list[Lookup]) -> None:
+    found = sum(bool(lookup.file) for lookup in lookups)
+    write(
+        f"looked up each line's programs as its user, and found {found} of {len(lookups)}; "
+        "those that a script starts were not looked up"
+    )
+    for lookup in lookups:
+        if not (lookup.file or lookup.program.is_tested):
+            print_warning(f"{lookup.line.file}:{lookup.line.number}: {lookup}")
+
+
+def _has_cron_variables(client: ApiClient, host: str) -> bool:
+    return any(CRON_VARIABLES_TAG in job["tags"] for job in client.jobs.list(tag=_tags(host)))
+
+
+def _import_options(
+    root: Path, host: str, namespace: str, timezone: str, path: str = ""
+) -> ImportOptions:
     return ImportOptions(
         timezone=timezone or "UTC",
         place=JobPlacement(labels={"host": host}),
@@ -174,6 +217,7 @@ def _import_options(root: Path, host: str, namespace: str, timezone: str) -> Imp
             default_timezone="" if timezone else machine_timezone(root),
             cronie=uses_cronie(root),
             upgrade=True,
+            path=path,
         ),
     )
 

@@ -15,6 +15,7 @@ from app.cli.session import connected, manual_hint, print_notice, print_warning
 from app.client.api import ApiClient
 from app.config.machine import machine_timezone
 from app.features.imports.calls import ssh_users
+from app.features.imports.cron_environment import read_cron_environment
 from app.features.imports.crontab_files import read_crontabs
 from app.features.imports.crontab_report import IMPORTED
 from app.features.imports.crontab_upload import print_report, send_crontabs
@@ -197,6 +198,9 @@ def crontab(
             f"new jobs use the time zone of {'the' if machine else 'this'} machine, {zone} "
             "(change it with --timezone)"
         )
+    has_new_jobs = any(row["outcome"] == IMPORTED for row in result.rows)
+    if machine and has_new_jobs and not (connection or url_template):
+        _warn_about_environment(root)
     counts = Counter(row["outcome"] for row in result.rows)
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
     print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
@@ -205,6 +209,13 @@ def crontab(
         print_notice(manual_hint("getting-started/migrate-from-crontab#switch-by-hand"))
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)
+
+
+def _warn_about_environment(root: Path) -> None:
+    if not (cron := read_cron_environment(root)).is_default:
+        print_warning(
+            f"cron gives its lines {cron}, which new jobs get only with chronosctl cron adopt"
+        )
 
 
 def _usage_error(option: str, reason: str, hint: str) -> InvalidDocument:

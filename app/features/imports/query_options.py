@@ -85,6 +85,15 @@ def crontab_options(
             description="For crontabs: give all jobs `as_cron`, `mail_output` and no `max_wait`."
         ),
     ] = False,
+    path: Annotated[
+        str,
+        Query(
+            description=(
+                "For crontabs: the `PATH` that the machine's cron gives to lines without one. With "
+                "`cronie`, they also get `USER`. If it is left out, existing jobs keep both."
+            )
+        ),
+    ] = "",
 ) -> CrontabOptions:
     """Read the options that apply only to crontabs from the query parameters."""
     return CrontabOptions(
@@ -97,4 +106,5 @@ def crontab_options(
         default_timezone=default_timezone,
         cronie=cronie,
         upgrade=upgrade,
+        path=path,
     )

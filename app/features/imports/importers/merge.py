@@ -20,6 +20,7 @@ _TARGETS: Final = ("webhook", "dispatch")
 _FIELDS: Final = frozenset(
     {"schedule", *(job_field.parts[0] for job_field in FIELDS)}.difference(_TARGETS)
 )
+_OMITTED_IF_UNSET: Final = ("as_cron", "mail_output", "repeatable")
 _ABSENT: Final[Any] = None
 """Stands for both a missing field and a field that is set to null."""
 
@@ -57,7 +58,7 @@ def three_way_merge(base: Document | None, incoming: Document, local: Document) 
         return MergeResult((), changes_of(local, incoming))
     incoming, local = _importable_fields(incoming), _importable_fields(local)
     base = {
-        **{name: incoming[name] for name in incoming if name not in ("as_cron", "mail_output")},
+        **{name: incoming[name] for name in incoming if name not in _OMITTED_IF_UNSET},
         **_importable_fields(base),
     }  # documents from earlier releases lack some fields
     accepted, conflicts = [], []

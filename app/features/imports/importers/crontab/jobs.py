@@ -24,6 +24,7 @@ from app.features.imports.importers.crontab.lines import (
 )
 from app.features.imports.importers.crontab.options import PLACEHOLDER
 from app.features.imports.importers.crontab.origins import (
+    CRON_VARIABLES_TAG,
     JobLine,
     normalized,
     origin_fields,
@@ -188,7 +189,7 @@ class Converter:
             differs += self._request_differences(call)
         elif self._runs_commands:
             target = self._command_target(entry) | self._cron_fields(entry)
-            finish = None if options.upgrade else _with_former_behavior
+            finish = self._finish_command
             if is_reboot(entry.schedule) and target.get("as_cron") and self.options.place.labels:
                 timeout = options.timeout or _YEAR  # it often starts a server
             remarks += _SSH_REMARKS if self.options.place.connection else _COMMAND_REMARKS
@@ -215,6 +216,13 @@ class Converter:
             },
             **target,
         }
+        if options.path and "dispatch" in target and not self.options.place.connection:
+            user = entry.user.partition(":")[0] or self.crontab.owner
+            variables = {
+                "PATH": options.path,
+                **({"USER": user} if options.cronie and user else {}),
+            }
+            document = _with_cron_variables(document, literal(variables))
         is_default = {
             "timezone": options.default_timezone and "CRON_TZ" not in self._variables,
             "timeout": not options.timeout and "timeout" not in target,
@@ -232,6 +240,16 @@ class Converter:
             remarks=tuple(remarks),
             defaults=tuple(name for name, applies in is_default.items() if applies),
         )
+
+    def _finish_command(self, job: Document, before: Document | None) -> Document:
+        """Keep what an earlier import decided, and what it knew about the machine's cron."""
+        options = self.options.crontab
+        old = JobLine.of(before) if before else None
+        if old and not (options.path or self.options.place.connection):
+            job = _with_cron_variables(job, old.cron_variables)
+        if before.get("repeatable") if before else job.get("as_cron"):
+            job = job | {"repeatable": True}  # cron never asks for `at_most_once`
+        return job if options.upgrade else _with_former_behavior(job, before)
 
     def _cron_fields(self, entry: Entry) -> Document:
         """Return the fields with which a command behaves as under cron, and mails its output."""
@@ -348,6 +366,19 @@ class Converter:
             yield "calls localhost on the leader node, instead of on the crontab's machine"
         elif place.labels or place.connection:
             yield "sends its request from the leader node, instead of from the crontab's machine"
+
+
+def _with_cron_variables(job: Document, variables: dict[str, str]) -> Document:
+    """Add cron's own variables to a command. A crontab can override `PATH`, but not `USER`."""
+    command = job["dispatch"]["command"]
+    env = command.get("env", {})
+    added = {name: text for name, text in variables.items() if name == "USER" or name not in env}
+    if not added:
+        return job
+    return job | {
+        "dispatch": job["dispatch"] | {"command": command | {"env": env | added}},
+        "tags": job["tags"] | {CRON_VARIABLES_TAG: " ".join(added)},
+    }
 
 
 def _with_former_behavior(job: Document, before: Document | None) -> Document:

@@ -30,6 +30,7 @@ class CrontabOptions:
         default_timezone: the time zone of new jobs. Jobs from an earlier import keep theirs.
         cronie: whether cronie reads the files, which is less strict than Debian's cron.
         upgrade: whether all jobs get `as_cron` and `mail_output`, and none waits for its worker.
+        path: the `PATH` of the machine's cron. With it, jobs get that, and cronie's `USER`.
     """
 
     kind: Kind | None = None
@@ -41,6 +42,7 @@ class CrontabOptions:
     default_timezone: str = ""
     cronie: bool = False
     upgrade: bool = False
+    path: str = ""
 
     @property
     def calls_urls(self) -> bool:

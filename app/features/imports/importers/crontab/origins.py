@@ -28,8 +28,11 @@ UNNAMED: Final = (STDIN, "file", "crontab")
 """The names that the command line, the API and earlier releases give to a file without one."""
 USER_TAG: Final = "user"
 """Tag with the user column of a line in a system crontab."""
+CRON_VARIABLES_TAG: Final = "cron-variables"
+"""Tag with the names of the variables that come from the machine's cron, and not from a crontab."""
 _SET_BY_CONTEXT: Final = (
     *("description", "tags", "timezone", "timeout", "window", "target", "as_cron", "mail_output"),
+    "repeatable",
 )
 """The fields that also depend on a line's file and on the options of the import."""
 _LINE_BYTES_MAX: Final = 1_500
@@ -132,8 +135,16 @@ class JobLine:
 
     @property
     def variables(self) -> dict[str, str]:
-        """The variables that the job passes to its command."""
-        return dict(_command_options(self.job).get("env") or {})
+        """The variables of the crontab that the job passes to its command."""
+        env, from_cron = _command_options(self.job).get("env") or {}, self.cron_variables
+        return {name: value for name, value in env.items() if name not in from_cron}
+
+    @property
+    def cron_variables(self) -> dict[str, str]:
+        """The variables that the job passes on from the machine's cron."""
+        env = _command_options(self.job).get("env") or {}
+        names = self.job.get("tags", {}).get(CRON_VARIABLES_TAG, "").split()
+        return {name: env[name] for name in names if name in env}
 
     def work(self, without: Collection[str] = ()) -> Hashable:
         """Return the line together with its job's command, shell and variables."""
