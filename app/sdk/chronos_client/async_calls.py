@@ -1835,6 +1835,7 @@ class AsyncImports(AsyncAsking):
         default_timezone: str | None = None,
         cronie: bool | None = None,
         upgrade: bool | None = None,
+        path: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
         """Import jobs from another scheduler's export, all in one step.
@@ -1867,6 +1868,8 @@ class AsyncImports(AsyncAsking):
                 their zone.
             cronie: For crontabs: read folders as cronie does.
             upgrade: For crontabs: give all jobs `as_cron`, `mail_output` and no `max_wait`.
+            path: For crontabs: the `PATH` that the machine's cron gives to lines without one. With
+                `cronie`, they also get `USER`. If it is left out, existing jobs keep both.
         """
         result: types.ImportReport = await self._asks(
             "POST",
@@ -1893,6 +1896,7 @@ class AsyncImports(AsyncAsking):
                 "default_timezone": default_timezone,
                 "cronie": cronie,
                 "upgrade": upgrade,
+                "path": path,
             },
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,

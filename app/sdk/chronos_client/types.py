@@ -2119,7 +2119,9 @@ class Command(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """The characters in the run's excerpt of its log, from the beginning and the end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end. With 0,
+    no log is stored either, unless the job sets keep_log.
+    """
     grace_period: NotRequired[str]
     """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
     cancelled. At most 1h.
@@ -2429,7 +2431,9 @@ class Container(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """The characters in the run's excerpt of its log, from the beginning and the end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end. With 0,
+    no log is stored either, unless the job sets keep_log.
+    """
 
 
 class ContainerPatch(TypedDict):
@@ -3169,6 +3173,10 @@ class EditedJob(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -3193,6 +3201,29 @@ class EditedJob(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4615,6 +4646,10 @@ class Job(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -4639,6 +4674,29 @@ class Job(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4762,6 +4820,10 @@ class JobDocument(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -4786,6 +4848,29 @@ class JobDocument(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4832,6 +4917,7 @@ class JobDocumentPatch(TypedDict):
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
+    repeatable: NotRequired[bool | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]
     tags: NotRequired[dict[str, str | None] | None]
@@ -4842,6 +4928,25 @@ class JobDocumentPatch(TypedDict):
     metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
+    separate_streams: NotRequired[bool | None]
+    keep_log: NotRequired[bool | None]
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+        | None
+    ]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -4919,6 +5024,10 @@ class JobOptions(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -4941,6 +5050,29 @@ class JobOptions(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5319,7 +5451,9 @@ class Kubernetes(TypedDict):
     manifest's setting, or else one hour.
     """
     output: NotRequired[int]
-    """The characters in the run's excerpt of its log, from the beginning and the end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end. With 0,
+    no log is stored either, unless the job sets keep_log.
+    """
 
 
 class KubernetesPatch(TypedDict):
@@ -5490,6 +5624,10 @@ class ListedJob(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -5514,6 +5652,29 @@ class ListedJob(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -6229,6 +6390,10 @@ class NightRequest(TypedDict):
     peak: NotRequired[float | None]
     """Finish earliest with at most this many jobs, cores or GiB on each machine."""
     include_disabled: NotRequired[bool]
+    reorder: NotRequired[bool]
+    """Let a job start before the end of one that it now follows. By default, the plan keeps the
+    order that the present start times imply.
+    """
 
 
 class NightRun(TypedDict):
@@ -6720,6 +6885,9 @@ class PlannedNight(TypedDict):
     is_feasible: bool
     notes: dict[str, list[str]]
     """The jobs that stay in place or are left out, by reason."""
+    reversed: list[ReversedPair]
+    """With `reorder`, the first 1,000 pairs of jobs whose order the plan does not keep."""
+    reversed_total: int
     before: ReplayedNights
     after: ReplayedNights
 
@@ -8842,6 +9010,13 @@ class RetrySuggestion(TypedDict):
     """For each `attempt` number, how often it was `tried` and how often it succeeded (`cured`)."""
 
 
+class ReversedPair(TypedDict):
+    """A job that now starts after another one has ended, and might not with the plan."""
+
+    job: str
+    after: str
+
+
 class RiskReason(TypedDict):
     """A factor in a risk prediction.
 
@@ -10024,7 +10199,9 @@ class Ssh(TypedDict):
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """The characters in the run's excerpt of its log, from the beginning and the end."""
+    """The characters in the run's excerpt of its log, from the beginning and the end. With 0,
+    no log is stored either, unless the job sets keep_log.
+    """
     grace_period: NotRequired[str]
     """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
     cancelled. At most 1h.
@@ -11984,6 +12161,10 @@ class Workflow(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -12008,6 +12189,29 @@ class Workflow(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12129,6 +12333,10 @@ class WorkflowDocument(TypedDict):
     repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
     `webhook.status_url` reports that the target has not seen it.
     """
+    repeatable: NotRequired[bool]
+    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
+    true for the short form with `command`, unless that sets `guarantee`.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
@@ -12153,6 +12361,29 @@ class WorkflowDocument(TypedDict):
     """
     mail_output: NotRequired[bool | str]
     """The recipients of a run's output: email addresses, or true for the job's alert channels."""
+    separate_streams: NotRequired[bool]
+    """Whether the log of a shell command tells standard error from standard output. Lines that
+    it writes to both at the same moment can then change places.
+    """
+    keep_log: NotRequired[bool]
+    """Whether to store the log of a command that has `output: 0`."""
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+    ]
+    """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12217,6 +12448,7 @@ class WorkflowDocumentPatch(TypedDict):
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
+    repeatable: NotRequired[bool | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]
     tags: NotRequired[dict[str, str | None] | None]
@@ -12227,6 +12459,25 @@ class WorkflowDocumentPatch(TypedDict):
     metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
+    separate_streams: NotRequired[bool | None]
+    keep_log: NotRequired[bool | None]
+    compatibility: NotRequired[
+        list[
+            Literal[
+                "shebang_is_comment",
+                "response_is_step_output",
+                "unknown_state_is_success",
+                "events_without_defaults",
+                "approvers_by_client_name",
+                "expressions_are_text",
+                "status_decides_long_response",
+                "cronjob_decides_retries",
+                "catch_up_limits_worker_wait",
+                "old_manual_success_counts",
+            ]
+        ]
+        | None
+    ]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
