@@ -31,7 +31,7 @@ TEST_FOLDER = re.compile(r"tests/(features/)?[^/]+(?=/)")
 PROSE = re.compile(r"docs/.*\.(md|png|svg)|[^/]+\.md|tests/README\.md|\.ci/.*|\.github/.*")
 MENTIONS_PROSE = re.compile(r"docs\b|\.md\b|[Mm]anual|wheel|\.ci\b|\.github\b")
 """It also matches tests that only read the manual through the product, or build it into a wheel."""
-KIT_READS_PROSE = re.compile(r"""\.md["']|wheel""")
+KIT_READS_PROSE = re.compile(r'\.md"')
 REFERENCE = re.compile(r"""\btests((?:(?:[./]|" / ")\w+)+)""")
 IMPORTED_NAMES = re.compile(r"from (tests[\w.]*) import (\([^)]*\)|.*)")
 

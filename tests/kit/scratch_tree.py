@@ -21,21 +21,21 @@ def write_files(root: Path, files: dict[str, str]) -> None:
 
 
 def write_tree(root: Path, files: dict[str, str], record: cpu_record.Record | None = None) -> None:
-    settings = "[pytest]\naddopts = --import-mode=importlib\n"
+    plugins = " ".join(f"-p tests.kit.{name}" for name in PLUGINS)
+    settings = f"[pytest]\naddopts = --import-mode=importlib -p xdist.plugin {plugins}\n"
     write_files(root, {"pytest.ini": settings, str(cpu_record.FILE): ""} | files)
     cpu_record.write(root, record or {})
 
 
 def run_pytest(root: Path, *options: str) -> subprocess.CompletedProcess[str]:
     """Run pytest in a tree. `stdout` has all of the output."""
-    plugins = [f"-ptests.kit.{name}" for name in PLUGINS]
     environment = {
         "PYTHONPATH": str(ROOT),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PYTEST_ADDOPTS": "",
     }
     return subprocess.run(
-        [sys.executable, "-m", "pytest", "-rA", "-pxdist.plugin", *plugins, *options],
+        [sys.executable, "-m", "pytest", "-rA", *options],
         cwd=root,
         env=os.environ | environment,
         stdout=subprocess.PIPE,

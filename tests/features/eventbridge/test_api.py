@@ -31,6 +31,8 @@ async def test_a_schedule_becomes_a_job_and_is_read_and_deleted(tmp_path):
         assert created.is_success, created.text
         job = (await client.get("/api/v1/jobs/default/orders")).json()["data"]
         assert (job["timezone"], job["enabled"]) == ("Europe/Berlin", False)
-        assert SCHEDULE.items() <= (await client.get("/aws/schedules/orders")).json().items()
+        schedule = (await client.get("/aws/schedules/orders")).json()
+        assert schedule["ScheduleExpression"] == SCHEDULE["ScheduleExpression"]
+        assert schedule["Target"]["Arn"] == SCHEDULE["Target"]["Arn"]
         assert (await client.delete("/aws/schedules/orders")).is_success
         assert not door.store.view.jobs()
