@@ -69,7 +69,7 @@ def starts_by_minute(history: Readable, since_us: Instant) -> dict[int, int]:
 
 
 def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
-    """Return the median duration of each job's runs since `since_us`, in milliseconds."""
+    """Return the median duration of each job's regular runs since `since_us`, in ms."""
     return dict(fetch_all(history, sql("usual_durations"), {"since": since_us}))
 
 
@@ -86,7 +86,7 @@ class RunSpan(NamedTuple):
 def recent_spans(
     history: Readable, jobs: list[JobId], since_us: Instant, until_us: Instant, most: int
 ) -> defaultdict[JobId, list[RunSpan]]:
-    """Return up to `most` automatic runs of each job in a period, the latest first."""
+    """Return up to `most` regular runs of each job in a period, the latest first."""
     parameters = {"jobs": jobs, "since": since_us, "until": until_us, "most": most}
     spans = defaultdict(list)
     for job_id, *row in fetch_all(history, sql("recent_spans"), parameters):

@@ -27,10 +27,11 @@ def expand(text: str) -> str:
     `{runs}` is the view from which figures about runs are computed, and `{all_runs}` also has the
     inline steps of workflows. `{outcome}` is the outcome of a row of `executions`, `{reason}` the
     `Reason` why it was skipped, and `{work}` the rows of `work.sql`. `{analyzed_runs}` are the runs
-    that the statistical models examine.
+    that the statistical models examine, and `{regular_runs}` those of them that count as future
+    load.
     """
     text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
-    for name in ("analyzed_runs", "all_runs", "work", "released_repeats"):
+    for name in ("regular_runs", "analyzed_runs", "all_runs", "work", "released_repeats"):
         placeholder = "{" + name + "}"
         if placeholder in text:
             text = text.replace(placeholder, f"({sql(name)})")
