@@ -8,7 +8,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from analytics.planning.night import Night
-from analytics.planning.replay import WEEKS, awaited_runs, nights_ago
+from analytics.planning.replay import WEEKS, awaited_runs, sample_index
 
 
 def within_deadlines(night: Night) -> tuple[Night, list[str]]:
@@ -26,7 +26,8 @@ def within_deadlines(night: Night) -> tuple[Night, list[str]]:
         ends = latest_ends[job.name]
         for times in job.deadlines.values():
             ends = np.minimum(ends, np.c_[times])
-        nights = [[nights_ago(fire, week) for week in range(WEEKS)] for fire in job.fires]
+        runs = range(len(job.fires))
+        nights = [[sample_index(job, run, week) for week in range(WEEKS)] for run in runs]
         latest_starts = ends - np.take(job.durations, nights, mode="wrap")
         is_met = is_met_now = np.c_[job.starts] <= latest_starts
         if job.delays:

@@ -5,15 +5,18 @@ A run adds its expected load to a machine. Under a limit, it takes the room of a
 
 from __future__ import annotations
 
-from math import ceil
+from collections import defaultdict
+from itertools import pairwise
+from math import ceil, floor
 from statistics import fmean
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from analytics.planning.night import Night, NightJob
-from analytics.planning.problem import Floats, Problem, Slots, Task
-from analytics.planning.replay import DAY, awaited_runs
+from analytics.planning.order import Order
+from analytics.planning.problem import SLOTS, Floats, Problem, Slots, Task
+from analytics.planning.replay import DAY, awaited_runs, loads_of
 
 MOVES_COST: Final = 0.1
 """The cost of moving all jobs, as a share of an average job's load."""
@@ -45,7 +48,24 @@ class NightModel:
         relief = {name: np.minimum(0, limit - fixed[name]) for name, limit in limits.items()}
         if night.peak:
             limits |= {job.machine: night.peak / self.unit for job in night.jobs}
-        self.problem = Problem(tasks, limits, relief)
+        order = None if night.reorder else Order(night)
+        offsets = relief | self._observed_loads()
+        self.problem = Problem(tasks, limits, offsets, order if order and order.binds() else None)
+
+    def _observed_loads(self) -> dict[str, Floats]:
+        """Return each slot's peak of the observed runs, in which consecutive ones do not add up."""
+        spans: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
+        for job in self._night.jobs:
+            if job.is_observed and job.machine:
+                demands = np.resize(job.demands, len(job.starts)) / self.unit
+                ends = np.add(job.starts, job.durations)
+                spans[job.machine] += zip(job.starts, ends, demands, strict=True)
+        loads = {machine: np.zeros(SLOTS) for machine in spans}
+        for machine, peaks in loads.items():
+            for (start, load), (end, _) in pairwise(loads_of(spans[machine]).items()):
+                slots = np.arange(floor(start), ceil(end)) % SLOTS
+                peaks[slots] = np.maximum(peaks[slots], load)
+        return loads
 
     def _task(self, job: NightJob) -> Task:
         delays = np.array(job.delays or [0])
@@ -76,7 +96,7 @@ class NightModel:
     def _usage(self, job: NightJob) -> dict[str, Floats]:
         is_running = np.c_[job.durations] > np.arange(ceil(min(DAY, max(job.durations))))
         usage = {SEMAPHORE + name: self._slow(is_running.astype(float)) for name in job.semaphores}
-        if job.machine and any(job.demands):
+        if job.machine and any(job.demands) and not job.is_observed:
             loads = is_running * np.c_[job.demands] / self.unit
             usage[job.machine] = self._slow(loads) if self._night.peak else loads.mean(axis=0)
         return usage

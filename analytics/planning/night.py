@@ -19,11 +19,15 @@ class NightJob(Struct, frozen=True, kw_only=True):
         demands: how much of the measure each of those runs used.
         upstream: the jobs that it waits for, which come earlier in the list.
         deadlines: by name, the time by which each run must have ended.
+        is_observed: whether its runs repeat the past week exactly, as those of steps do. Then
+            `durations` and `demands` have one value for each run.
+        is_ordered: whether it keeps its place before and after the other such jobs.
+        has_runs: whether its durations were measured.
     """
 
     name: str
     fires: list[int]
-    starts: list[int]
+    starts: list[float]
     durations: list[float]
     machine: str
     delays: list[int] = []
@@ -31,12 +35,22 @@ class NightJob(Struct, frozen=True, kw_only=True):
     semaphores: tuple[str, ...] = ()
     upstream: tuple[str, ...] = ()
     deadlines: dict[str, list[int]] = {}
+    is_observed: bool = False
+    is_ordered: bool = True
+    has_runs: bool = True
 
 
 class Night(Struct, frozen=True, kw_only=True):
-    """A request to minimize each machine's peak or, with `peak`, to finish earliest below it."""
+    """A request to minimize each machine's peak or, with `peak`, to finish earliest below it.
+
+    Attributes:
+        others: further jobs, which matter only for their place in the order.
+        reorder: whether a job may start before the end of one that it now follows.
+    """
 
     jobs: list[NightJob]
+    others: list[NightJob] = []
+    reorder: bool = False
     permits: dict[str, int] = {}
     peak: float | None = None
     seconds: float = 12.0
@@ -70,6 +84,9 @@ class NightPlan(Struct, frozen=True, kw_only=True):
 
     Attributes:
         queued: the jobs that stay in place, because they have to queue for a semaphore anyway.
+        out_of_order: the jobs that stay outside their hours, because they would pass another job.
+        is_held_by_order: whether the order ruled out some start times.
+        reversed: the first pairs of a job and one that no longer follows it, of `reversed_total`.
         nights_above: the replayed nights in which the plan exceeds the requested peak.
         peak: the sum of the machines' expected peaks. No plan's is below `bound`.
     """
@@ -79,6 +96,10 @@ class NightPlan(Struct, frozen=True, kw_only=True):
     delays: dict[str, int] = {}
     conflicts: list[str] = []
     queued: list[str] = []
+    out_of_order: list[str] = []
+    is_held_by_order: bool = False
+    reversed: list[tuple[str, str]] = []
+    reversed_total: int = 0
     nights_above: int = 0
     peak: float = 0.0
     bound: float = 0.0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 from math import inf
 from pathlib import Path
 from statistics import fmean
@@ -13,6 +14,7 @@ from msgspec.structs import replace
 from analytics.planning.deadlines import within_deadlines
 from analytics.planning.model import MOVES_COST, SEMAPHORE, NightModel
 from analytics.planning.night import Night, NightPlan, Replay
+from analytics.planning.order import Order, within_order
 from analytics.planning.problem import TOLERANCE
 from analytics.planning.replay import DAY, replay
 from analytics.planning.solver import solve
@@ -20,6 +22,7 @@ from analytics.planning.solver import solve
 SLOW_QUANTILES: Final = (0.9, 0.95, 1.0)
 """Definitions of a slow run. The next is tried while the replay breaks a limit or a deadline."""
 GAIN_MIN: Final = 0.1
+REVERSED_MAX: Final = 1_000
 
 
 def serve(_folder: Path, night: Night) -> Iterator[NightPlan]:
@@ -34,6 +37,9 @@ def plan_night(night: Night) -> NightPlan:
     if not any(job.delays for job in night.jobs):
         return unchanged
     timely, conflicts = within_deadlines(night)
+    if not (conflicts or night.reorder):
+        timely, stuck = within_order(timely)
+        unchanged = replace(unchanged, out_of_order=stuck, is_held_by_order=Order(timely).binds())
     if conflicts := conflicts or _order_conflicts(timely):
         return replace(unchanged, conflicts=conflicts)
     unchanged = replace(unchanged, queued=_queued_jobs(timely))
@@ -48,14 +54,19 @@ def plan_night(night: Night) -> NightPlan:
     if worse := _worse_deadlines(plan):
         conflicts = [f"The best plan would meet the deadline {name} less often." for name in worse]
         return replace(unchanged, conflicts=conflicts)
-    return plan if plan.conflicts or _is_worthwhile(night, plan) else unchanged
+    if not (plan.conflicts or _is_worthwhile(night, plan)):
+        return unchanged
+    pairs = Order(night).reversed_pairs(plan.delays) if night.reorder else iter(())
+    listed = [*islice(pairs, REVERSED_MAX)]
+    return replace(plan, reversed=listed, reversed_total=len(listed) + sum(1 for _ in pairs))
 
 
 def _order_conflicts(night: Night) -> list[str]:
-    latest = NightModel(night, SLOW_QUANTILES[0]).problem.latest_plan()
+    problem = NightModel(night, SLOW_QUANTILES[0]).problem
+    later = "depend on it or now run after it" if problem.order else "depend on it"
     return [
-        f"{job.name} cannot start early enough for the jobs that depend on it."
-        for job, option in zip(night.jobs, latest, strict=True)
+        f"{job.name} cannot start early enough for the jobs that {later}."
+        for job, option in zip(night.jobs, problem.latest_plan(), strict=True)
         if option < 0
     ]
 
@@ -76,10 +87,11 @@ def _queued_jobs(night: Night) -> list[str]:
 
 def _with_queues(night: Night, unchanged: NightPlan) -> Night:
     """Fix the jobs that queue for a semaphore at the times at which they get it."""
-    starts: dict[str, list[int]] = {
+    starts: dict[str, list[float]] = {
         job.name: []
         for job in night.jobs
-        if job.semaphores and (not job.delays or job.name in unchanged.queued)
+        if job.semaphores and not job.is_observed
+        if not job.delays or job.name in unchanged.queued
     }
     for runs in unchanged.before.runs:
         for run in runs:
@@ -101,7 +113,9 @@ def _solve(night: Night, modelled: Night, unchanged: NightPlan, quantile: float)
     # Only a machine's limit can fail, because runs simply wait for a semaphore.
     if exceeded := [name for name in problem.exceeded(plan) if name in unchanged.before.peaks]:
         opening = "No plan keeps" if bound == inf else "No plan was found in time that keeps"
-        conflicts = [f"{opening} {_describe_limit(modelled, name)}." for name in exceeded]
+        conflicts = [
+            f"{opening} {_describe_limit(modelled, name, unchanged)}." for name in exceeded
+        ]
         return replace(unchanged, conflicts=conflicts)
     delays = {
         job.name: job.delays[option]
@@ -119,12 +133,14 @@ def _solve(night: Night, modelled: Night, unchanged: NightPlan, quantile: float)
     )
 
 
-def _describe_limit(night: Night, machine: str) -> str:
+def _describe_limit(night: Night, machine: str, plan: NightPlan) -> str:
     """Name a machine's limit, and the constraints with which it conflicts."""
     jobs = [job for job in night.jobs if job.machine == machine]
     others = ["the hours in which its jobs may start"]
     others += sorted({f"the deadline {name}" for job in jobs for name in job.deadlines})
     others += sorted({SEMAPHORE + name for job in jobs for name in job.semaphores})
+    if plan.is_held_by_order:
+        others.append("the present order of the jobs")
     if fixed := [job.name for job in jobs if not job.delays]:
         others.append(f"the jobs that cannot move, such as {fixed[0]}")
     return f"{machine} at or below {night.peak:g}, given {' and '.join(others)}"

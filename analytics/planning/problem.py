@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -51,6 +51,19 @@ class Task:
             np.add.at(loads[resource], slots.ravel(), np.tile(factor * profile, len(slots)))
 
 
+class TaskOrder(Protocol):
+    """Limits that tasks set to each other's options, in either direction."""
+
+    def position(self, index: int) -> int:
+        """Return a number that is lower for a task that comes earlier."""
+
+    def allowed(self, index: int, plan: Sequence[int]) -> range:
+        """Return the options that a task may take while the others keep theirs."""
+
+    def windows(self, plan: Sequence[int]) -> list[range]:
+        """Return options around a valid plan from which all tasks may choose independently."""
+
+
 @dataclass(frozen=True, slots=True)
 class Problem:
     """Tasks, and the limits of some of their resources. `offsets` are added to the loads."""
@@ -58,6 +71,7 @@ class Problem:
     tasks: Sequence[Task]
     limits: Mapping[str, float] = field(default_factory=dict)
     offsets: Mapping[str, Floats] = field(default_factory=dict)
+    order: TaskOrder | None = None
 
     @property
     def movable(self) -> list[int]:
@@ -75,9 +89,26 @@ class Problem:
     def latest_plan(self) -> list[int]:
         """Return each task's last option that leaves its followers one, or -1 if none does."""
         plan, followers = [len(task.costs) - 1 for task in self.tasks], self.followers()
-        for index in sorted(followers, reverse=True):
-            plan[index] = last_option(followers[index], plan)
+        previous = None
+        while plan != previous and min(plan) >= 0:
+            previous = [*plan]
+            for index in reversed(range(len(plan))):
+                plan[index] = min(plan[index], self.allowed(index, plan, followers).stop - 1)
         return plan
+
+    def allowed(
+        self, index: int, plan: Sequence[int], followers: Mapping[int, Mapping[int, Slots]]
+    ) -> range:
+        """Return the options that a task may take while the others keep theirs."""
+        task = self.tasks[index]
+        ordered = self.order.allowed(index, plan) if self.order else range(len(task.costs))
+        stops = (int((first <= plan[later]).sum()) for later, first in followers[index].items())
+        return range(max(ordered.start, task.first_option(plan)), min([ordered.stop, *stops]))
+
+    def is_valid(self, plan: Sequence[int]) -> bool:
+        """Return whether a plan keeps the tasks in their order."""
+        followers = self.followers()
+        return all(plan[index] in self.allowed(index, plan, followers) for index in self.movable)
 
     def loads(self, plan: Sequence[int] | None = None) -> Loads:
         """Return the use of each resource by slot. Without a plan, only fixed tasks count."""
@@ -101,9 +132,3 @@ class Problem:
         peaks = sum(peak for name, peak in self.peaks(plan).items() if name not in self.limits)
         costs = sum(task.costs[option] for task, option in zip(self.tasks, plan, strict=True))
         return len(self.exceeded(plan)), peaks + costs
-
-
-def last_option(followers: Mapping[int, Slots], plan: Sequence[int]) -> int:
-    """Return the last option of a task with which its followers can keep theirs."""
-    counts = (int((first <= plan[index]).sum()) for index, first in followers.items())
-    return min(counts, default=SLOTS) - 1

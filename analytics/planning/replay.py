@@ -28,7 +28,7 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
         for job, run, start, end in _simulate(night, delays, week):
             day = job.fires[run] // DAY
             index = 7 * week + day
-            load = job.demands[nights_ago(job.fires[run], week) % len(job.demands)]
+            load = job.demands[sample_index(job, run, week) % len(job.demands)]
             spans[job.machine].append((start, end, load))
             runs[index].append(ReplayedRun(job.name, start, end, load))
             if job.delays:
@@ -53,9 +53,9 @@ def loads_of(spans: Iterable[tuple[float, float, float]]) -> dict[float, float]:
     return dict(zip((at for at, _ in steps), accumulate(size for _, size in steps), strict=True))
 
 
-def nights_ago(fire: int, week: int) -> int:
-    """Return which recent night a fire time replays. It is one of the same weekday."""
-    return 7 * week + 6 - fire // DAY
+def sample_index(job: NightJob, run: int, week: int) -> int:
+    """Return which duration and demand a run replays: its own, or one of the same weekday."""
+    return run if job.is_observed else 7 * week + 6 - job.fires[run] // DAY
 
 
 def awaited_runs(job: NightJob, run: int, jobs: Mapping[str, NightJob]) -> list[tuple[str, int]]:
@@ -89,7 +89,7 @@ def _simulate(
         else:
             full = [key for key in job.semaphores if len(releases[key]) == night.permits[key]]
             start = max([due, *(heappop(releases[key]) for key in full)])
-            duration = job.durations[nights_ago(job.fires[run], week) % len(job.durations)]
+            duration = job.durations[sample_index(job, run, week) % len(job.durations)]
             end = ends[name, run] = start + duration
             for key in job.semaphores:
                 heappush(releases[key], end)

@@ -38,7 +38,8 @@ def solve(problem: Problem, seconds: float) -> Solution:
         return Solution(plan)
     names = [*problem.peaks(plan)]
     objective = np.concatenate([*costs, [name not in problem.limits for name in names]])
-    bounds = Bounds(0, [1] * count + [problem.limits.get(name, np.inf) for name in names])
+    is_offered = _offered_options(problem, plan)
+    bounds = Bounds(0, [*is_offered, *(problem.limits.get(name, np.inf) for name in names)])
     constraints, bound = _constraints(problem, names), 0.0
     for is_integral in (False, True):  # the relaxation's bound often shows that the plan is good
         left_s = deadline - time.monotonic()
@@ -52,11 +53,20 @@ def solve(problem: Problem, seconds: float) -> Solution:
             options={"time_limit": left_s, "mip_rel_gap": GAP, "presolve": False},
         )
         if result.status == _INFEASIBLE:
-            return Solution(plan, np.inf)
+            bound = np.inf
+            break
         if result.x is not None and (is_integral or result.status == _OPTIMAL):
             bound = max(bound, result.mip_dual_bound if is_integral else result.fun)
-            plan = min(plan, place(problem, _rounded(problem, result.x)), key=problem.score)
-    return Solution(plan, bound)
+            if problem.is_valid(rounded := _rounded(problem, result.x)):
+                plan = min(plan, place(problem, rounded), key=problem.score)
+    return Solution(plan, 0.0 if problem.order else bound)  # it has not seen all options
+
+
+def _offered_options(problem: Problem, plan: list[int]) -> list[int]:
+    """Return 1 for each option that the solver may choose. Any choice of these keeps the order."""
+    options = [range(len(task.costs)) for task in problem.tasks]
+    windows = problem.order.windows(plan) if problem.order else options
+    return [int(option in windows[index]) for index in problem.movable for option in options[index]]
 
 
 def _rounded(problem: Problem, values: Floats) -> list[int]:

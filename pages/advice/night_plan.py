@@ -16,7 +16,13 @@ from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button
-from app.features.advice.plan_calls import MEASURES, comparison, git_patch, request_plan
+from app.features.advice.plan_calls import (
+    MEASURES,
+    comparison,
+    git_patch,
+    request_plan,
+    reversal_warning,
+)
 from engine.core.english import counted
 from pages.advice.balancing import flash_result, undoable_batches
 
@@ -39,6 +45,7 @@ def night_plan(console: Console) -> None:
     planned_for, plan = st.session_state.get(_PLANNED, (None, None))
     if plan and planned_for == fields:
         _picture(console, plan, MEASURES[fields["measure"]])
+        _reversed_pairs(console, plan)
         _moves(console, plan)
     undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
 
@@ -80,6 +87,10 @@ def _form(console: Console) -> tuple[dict[str, Any], bool]:
             "include_disabled": second.checkbox(
                 "Include disabled jobs", "schedules_off" in st.query_params
             ),
+            "reorder": second.checkbox(
+                "Allow another order",
+                help="Otherwise, a job that now ends before another one starts still does.",
+            ),
         }
         return fields, second.form_submit_button("Plan", type="primary")
 
@@ -109,6 +120,25 @@ def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
             st.markdown(plain(", ".join(names)))
 
 
+def _reversed_pairs(console: Console, plan: types.PlannedNight) -> None:
+    if not (warning := reversal_warning(plan)):
+        return
+    st.warning(warning, icon=":material/swap_vert:")
+    columns: list[Column[types.ReversedPair]] = [
+        Column("Job", itemgetter("job")),
+        Column("No longer starts after", itemgetter("after")),
+    ]
+    table(
+        console,
+        plan["reversed"],
+        columns,
+        key="reversed",
+        noun="pair",
+        identify=lambda pair: (f"{pair['job']} {pair['after']}", pair["job"]),
+        page_size=10,
+    )
+
+
 def _moves(console: Console, plan: types.PlannedNight) -> None:
     if plan["git_moves"]:
         st.caption("The plan needs these fields in Git. Do not merge between old and new times.")
@@ -120,7 +150,7 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         confirm_button(
             f"Move {counted(len(moves), 'job')}",
             subject_key("night", moves),
-            effect,
+            f"{reversal_warning(plan)} {effect}".strip(),
             partial(_apply, console, moves),
         )
     columns: list[Column[types.NightMove]] = [

@@ -168,14 +168,19 @@ def _plan_document(
         }
 
     sees_all = services.access.where_unconditional("execution:read") == EVERYWHERE
-    queued = {"Not moved, because they queue for a semaphore at any allowed time": plan.queued}
+    unmoved = {
+        "Not moved, because they queue for a semaphore at any allowed time": plan.queued,
+        "Not moved into these hours, because they would pass another job": plan.out_of_order,
+    }
     return {
         "measure": measure,
         "moves": moves,
         "git_moves": git_moves,
         "why": f"{_explain(night, plan)} {'' if sees_all else _PARTIAL_VIEW}".strip(),
         "is_feasible": not plan.conflicts,
-        "notes": week.notes | (queued if plan.queued else {}),
+        "notes": week.notes | {reason: names for reason, names in unmoved.items() if names},
+        "reversed": [{"job": later, "after": earlier} for earlier, later in plan.reversed],
+        "reversed_total": plan.reversed_total,
         "before": replayed(plan.before),
         "after": replayed(plan.after),
     }
@@ -184,7 +189,8 @@ def _plan_document(
 def _explain(night: Night, plan: NightPlan) -> str:
     if plan.conflicts:
         remedy = "raise the peak" if night.peak else "pin the jobs concerned"
-        return " ".join([*plan.conflicts, f"Allow more hours, or {remedy}."])
+        order = " or another order" * plan.is_held_by_order
+        return " ".join([*plan.conflicts, f"Allow more hours{order}, or {remedy}."])
     if plan.nights_above:
         return (
             f"Slow runs would have exceeded {night.peak:g} in {plan.nights_above} of the last "
@@ -192,7 +198,10 @@ def _explain(night: Night, plan: NightPlan) -> str:
         )
     if not any(job.delays for job in night.jobs):
         return "No job can move."
-    return "" if plan.delays else "Other start times would gain too little."
+    if plan.delays:
+        return ""
+    order = " in the present order of the jobs" * plan.is_held_by_order
+    return f"Other start times would gain too little{order}."
 
 
 def _outcome(services: Services, versions: list[CommentedVersion]) -> NightOutcome:

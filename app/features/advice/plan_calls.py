@@ -9,6 +9,7 @@ from math import isclose
 from typing import TYPE_CHECKING, Final, cast
 
 from app.sdk.chronos_client.course import data_of
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -42,6 +43,19 @@ def comparison(
         yield f"Latest end of a planned job ({old:%Z})", f"{old:%H:%M}", f"{new:%H:%M}"
     for name, share in before["deadlines"].items():
         yield f"Nights done by {name}", f"{share:.0%}", f"{after['deadlines'][name]:.0%}"
+
+
+def reversal_warning(night: types.PlannedNight) -> str:
+    """Return the sentence that introduces the reversed pairs, or "" if there are none."""
+    if not (total := night.get("reversed_total")):  # an older node does not report them
+        return ""
+    listed = len(night["reversed"])
+    return (
+        f"This plan changes the order of {counted(total, 'pair')} of jobs. A job that reads the "
+        "results of an earlier one may then get old data."
+        + f" The first {listed:,} are listed."
+        * (listed < total)
+    )
 
 
 def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:

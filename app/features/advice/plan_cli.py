@@ -8,10 +8,16 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from app.cli.conventions import JOB
-from app.cli.options import JobsInNamespace
+from app.cli.options import JobsInNamespace, Yes
 from app.cli.output import Output, OutputOption, rows, show
-from app.cli.session import connected, print_notice
-from app.features.advice.plan_calls import comparison, git_patch, outcome_lines, request_plan
+from app.cli.session import confirm, connected, print_notice
+from app.features.advice.plan_calls import (
+    comparison,
+    git_patch,
+    outcome_lines,
+    request_plan,
+    reversal_warning,
+)
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -42,7 +48,12 @@ def plan(
     include_disabled: Annotated[
         bool, typer.Option("--include-disabled", help="Also plan disabled jobs.")
     ] = False,
+    reorder: Annotated[
+        bool,
+        typer.Option("--reorder", help="Let the plan change the order in which the jobs run."),
+    ] = False,
     apply: Annotated[bool, typer.Option("--apply", help="Move the jobs.")] = False,
+    yes: Yes = False,
     result: Annotated[
         str,
         typer.Option(metavar="ID", help="Show the real and the predicted peak of an applied plan."),
@@ -67,15 +78,28 @@ def plan(
             measure=measure,
             peak=peak,
             include_disabled=include_disabled,
+            **({"reorder": True} if reorder else {}),  # an older node refuses the field
         )
+        reversals = [*_reversal_lines(night)]
+        if apply and night["moves"] and reversals:
+            for line in reversals:
+                print_notice(line)
+            confirm("Move these jobs anyway?", yes=yes)
         done = client.night.apply({"moves": night["moves"]}) if apply and night["moves"] else None
-    show({**night, "applied": done}, output, [*_lines(night)])
+    show({**night, "applied": done}, output, [*_lines(night), *(() if done else reversals)])
     if done:
         print_notice(f"undo it with: chronosctl insight recommend balance --undo {done['batch']}")
     elif night["moves"]:
         print_notice("add --apply to move these jobs")
     if not night["is_feasible"]:
         raise typer.Exit(1)
+
+
+def _reversal_lines(night: types.PlannedNight) -> Iterator[str]:
+    if warning := reversal_warning(night):
+        yield warning
+        for pair in night["reversed"]:
+            yield f"  {pair['job']} would no longer start after {pair['after']} has ended"
 
 
 def _lines(night: types.PlannedNight) -> Iterator[str]:

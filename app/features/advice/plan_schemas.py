@@ -26,6 +26,9 @@ class NightRequest(ApiModel):
     peak: float | None = Field(default=None, gt=0, le=1e6)
     """Finish earliest with at most this many jobs, cores or GiB on each machine."""
     include_disabled: bool = False
+    reorder: bool = False
+    """Let a job start before the end of one that it now follows. By default, the plan keeps the
+    order that the present start times imply."""
 
 
 class NightMove(ResponseModel):
@@ -71,6 +74,13 @@ class ReplayedNights(ResponseModel):
     """The runs of the night that is now the busiest of the week."""
 
 
+class ReversedPair(ResponseModel):
+    """A job that now starts after another one has ended, and might not with the plan."""
+
+    job: str
+    after: str
+
+
 class PlannedNight(ResponseModel):
     """Proposed start times. `why` says why there are none, or has warnings."""
 
@@ -82,6 +92,9 @@ class PlannedNight(ResponseModel):
     is_feasible: bool
     notes: dict[str, list[str]]
     """The jobs that stay in place or are left out, by reason."""
+    reversed: list[ReversedPair]
+    """With `reorder`, the first 1,000 pairs of jobs whose order the plan does not keep."""
+    reversed_total: int
     before: ReplayedNights
     after: ReplayedNights
 

@@ -73,6 +73,8 @@ class PlannedWeek:
         self._busiest = self._slot((now + mode(times)) * self.slot_us) % DAY
         self.notes: dict[str, list[str]] = defaultdict(list)
         self._fires: dict[str, list[Instant]] = {}
+        self._observed: dict[str, list[RunSpan]] = {}
+        self._namespaces = {job.namespace for job in selected}
         self.machine = partial(machine_of, services.view)
         self._moved = cache(moved)
         self._checked: dict[object, bool] = {}
@@ -106,13 +108,17 @@ class PlannedWeek:
 
     def night(self, pinned: set[str]) -> Night:
         """Return the planner's input."""
-        ids, now_us = [job.id for job in self.jobs.values()], self._services.clock.now_us()
+        neighbors, now_us = [*self._neighbors()], self._services.clock.now_us()
+        ids = [job.id for job in (*self.jobs.values(), *neighbors)]
         history = recent_spans(self._services.history, ids, now_us - HISTORY_US, now_us, 200)
         machines = {self.machine(job) for job in self.jobs.values() if job.id in self._selected}
         rules = [rule for rule in rules_of(self._view) if rule.spec.done_by]
         jobs: dict[str, NightJob] = {}
         for name, job in self.jobs.items():
-            spans = self._recent_nights(history[job.id])
+            observed = self._observed.get(job.id)
+            spans = observed or self._recent_nights(history[job.id])
+            if not spans:
+                self.notes["Assumed to be short, for lack of runs"].append(name)
             lengths = self._lengths(job, spans)
             fires, may_move = self._fires[job.id], job.id in self._selected and job.id not in pinned
             upstream = sorted(
@@ -122,7 +128,7 @@ class PlannedWeek:
             jobs[name] = NightJob(
                 name=name,
                 fires=[*map(self._slot, fires)],
-                starts=[self._slot(job.planned_start(fire)) for fire in fires],
+                starts=self._starts(job),
                 delays=self._delays(job, int(median(lengths))) if may_move else [],
                 durations=[length / self.slot_us for length in lengths],
                 machine=self.machine(job) if self.machine(job) in machines else "",
@@ -136,6 +142,9 @@ class PlannedWeek:
                     for rule in rules
                     if rule.covers(job) and not is_step(job.id)
                 },
+                is_observed=bool(observed),
+                is_ordered=not observed and self._is_ordered(job),
+                has_runs=bool(spans),
             )
         if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
@@ -144,7 +153,55 @@ class PlannedWeek:
             for semaphore in self._view.resources("semaphore")
         }
         used = {name: permits.get(name, 1) for job in jobs.values() for name in job.semaphores}
-        return Night(jobs=[*jobs.values()], permits=used, peak=self._request.peak)
+        return Night(
+            jobs=[*jobs.values()],
+            others=[self._neighbor(job, history[job.id]) for job in neighbors],
+            reorder=self._request.reorder,
+            permits=used,
+            peak=self._request.peak,
+        )
+
+    def _is_ordered(self, job: Job) -> bool:
+        """Return whether a job's hours can imply an order. No user chose those of `@every`."""
+        has_hours = job.spec.has_schedule and not job.spec.schedule.startswith("@every")
+        return has_hours and job.namespace in self._namespaces
+
+    def _neighbors(self) -> Iterator[Job]:
+        """Yield the other scheduled jobs of the selected namespaces, and store their fire times.
+
+        A job without a run in the coming week, such as a monthly one, counts with its next run.
+        """
+        week_us = SLOTS * self.slot_us
+        for job in self._services.view.jobs():
+            if job.enabled and self._is_ordered(job) and name_of(job) not in self.jobs:
+                fires = self._fires_in_week(job)
+                if not fires and (later := self._view.fires(job).next_after(self._start_us)):
+                    fires = [self._start_us + (later - self._start_us) % week_us]
+                if 0 < len(fires) <= FIRES_MAX:
+                    self._fires[job.id] = fires
+                    yield job
+
+    def _neighbor(self, job: Job, history: list[RunSpan]) -> NightJob:
+        lengths = self._lengths(job, self._recent_nights(history))
+        return NightJob(
+            name=name_of(job),
+            fires=[*map(self._slot, self._fires[job.id])],
+            starts=self._starts(job),
+            durations=[length / self.slot_us for length in lengths],
+            machine="",
+            has_runs=bool(history),
+        )
+
+    def _starts(self, job: Job) -> list[float]:
+        """Return when a job's runs start. Observed ones are exact, so that steps stay in turn."""
+        fires = self._fires[job.id]
+        if job.id in self._observed:
+            return [(fire - self._start_us) / self.slot_us for fire in fires]
+        return [self._slot(job.planned_start(fire)) for fire in fires]
+
+    def _fires_in_week(self, job: Job) -> list[Instant]:
+        week = self._start_us - 1, self.instant(SLOTS) - 1
+        return self._view.fires(job).between(*week, FIRES_MAX + 1)
 
     def _recent_nights(self, spans: list[RunSpan]) -> list[RunSpan]:
         """Return each night's run nearest to the busiest time, or another if it had none."""
@@ -158,8 +215,9 @@ class PlannedWeek:
     def _lengths(self, job: Job, spans: list[RunSpan]) -> list[float]:
         """Return the durations of runs. A quick failure counts as a usual run."""
         if not spans:
-            self.notes["Assumed to be short, for lack of runs"].append(name_of(job))
             return [self.slot_us]
+        if job.id in self._observed:  # rounding must not make a step overlap the next
+            return [max(1, span.length_us - 1) for span in spans]
         usual = median([span.length_us for span in spans if span.is_success] or [1])
         gaps = [later - fire for fire, later in pairwise(self._fires[job.id])]
         is_exclusive = job.spec.has_schedule and job.spec.concurrency is not Concurrency.ALLOW
@@ -193,17 +251,16 @@ class PlannedWeek:
             for job in with_steps(owner)
             if not shared.isdisjoint((self.machine(job), *job.spec.semaphores))
         ]
-        observed = self._observed_starts(
+        observed = self._observed = self._observed_runs(
             [job.id for job in pending if is_step(job.id) or not job.spec.has_schedule]
         )
-        week = self._start_us - 1, self.instant(SLOTS) - 1
         for job in pending:
             if job.id not in self._fires:
                 pending += filter(None, map(self._services.view.job, job.spec.depends_on))
                 fires = self._fires[job.id] = (
-                    observed[job.id]
+                    [run.start_us for run in observed[job.id]]
                     if job.id in observed
-                    else self._view.fires(job).between(*week, FIRES_MAX + 1)
+                    else self._fires_in_week(job)
                 )
                 if len(fires) > FIRES_MAX:
                     self.notes["Left out, as a steady load"].append(name_of(job))
@@ -214,14 +271,15 @@ class PlannedWeek:
                         name_of(job)
                     )
 
-    def _observed_starts(self, ids: list[str]) -> dict[str, list[Instant]]:
-        """Repeat the past week's starts of the jobs that events and workflows start."""
+    def _observed_runs(self, ids: list[str]) -> dict[str, list[RunSpan]]:
+        """Repeat the past week's regular runs of the jobs that events and workflows start."""
         now_us, week_us = self._services.clock.now_us(), SLOTS * self.slot_us
         runs = recent_spans(self._services.history, ids, now_us - week_us, now_us, FIRES_MAX + 1)
-        return {
-            key: sorted(self.instant(self._slot(run.start_us) % SLOTS) for run in runs[key])
-            for key in ids
-        }
+
+        def repeated(run: RunSpan) -> RunSpan:
+            return run._replace(start_us=self._start_us + (run.start_us - self._start_us) % week_us)
+
+        return {key: sorted(map(repeated, runs[key]), key=lambda run: run.start_us) for key in ids}
 
     def _may_lead(self, job: Job) -> bool:
         """Return whether all dependents of a job are planned with it, for the same nights."""

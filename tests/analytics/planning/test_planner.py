@@ -120,3 +120,17 @@ def test_jobs_that_have_to_queue_do_not_block_the_plan():
     queued = [nightly(name, [50], HOUR, semaphores=("lock",)) for name in "abc"]
     result = plan([*queued, *alike(4)], permits={"lock": 1})
     assert (result.queued, max(result.after.peaks["db"])) == (["a", "b", "c"], 2)
+
+
+def test_consecutive_steps_in_one_minute_do_not_add_up():
+    steps = [
+        nightly(
+            f"step-{number}",
+            [1 / 16] * 7,
+            starts=[100 + number / 16 + day * DAY for day in range(7)],
+            is_observed=True,
+        )
+        for number in range(10)
+    ]
+    result = plan([*steps, *alike(4)])
+    assert (max(result.before.peaks["db"]), max(result.after.peaks["db"])) == (4, 1)

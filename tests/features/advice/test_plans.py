@@ -98,3 +98,35 @@ async def test_a_job_that_starts_another_stays_and_a_heartbeat_is_no_load(pipeli
     plan = await pipeline.call("night/plan", {"hours": "03:00-04:00"})
     assert [move["job"] for move in plan["moves"]] == ["default/b"]
     assert [*plan["before"]["peaks"].values()] == [2]
+
+
+async def add_crowd_and_report(pipeline):
+    for name in "abc":
+        await pipeline.add(name, "0 23 * * *")
+    await pipeline.add("report", "1 0 1 * *")
+    return {"hours": "23:59-00:00", "jobs": [*"abc"]}
+
+
+async def test_a_plan_keeps_the_order_across_midnight_with_a_monthly_job(pipeline):
+    plan = await pipeline.call("night/plan", await add_crowd_and_report(pipeline))
+    assert (plan["moves"], plan["reversed"]) == ([], [])
+    assert [*plan["notes"].values()][-1] == ["default/a", "default/b", "default/c"]
+
+
+async def test_a_job_that_runs_at_intervals_has_no_place_in_the_order(pipeline):
+    for name in "abc":
+        await pipeline.add(name, "0 2 * * *")
+    await pipeline.add("sweep", "@every 6h")
+    assert (
+        len(
+            (await pipeline.call("night/plan", {"hours": "09:00-10:00", "jobs": [*"abc"]}))["moves"]
+        )
+        == 3
+    )
+
+
+async def test_a_freed_plan_lists_what_it_reverses(pipeline):
+    body = await add_crowd_and_report(pipeline)
+    plan = await pipeline.call("night/plan", body | {"reorder": True})
+    assert len(plan["moves"]) == plan["reversed_total"] == 3
+    assert plan["reversed"][0] == {"job": "default/report", "after": "default/a"}
