@@ -9,7 +9,7 @@ from tests.kit.repositories import GitOpsNode
 
 def job_file(name, schedule="@daily"):
     document = {"kind": "job", "name": name, "schedule": schedule, "url": "http://127.0.0.1:9/"}
-    return RepositoryEntry(path=f"{name}.yaml", digest=f"{name}{schedule}", document=document)
+    return RepositoryEntry(path=f"{name}.yaml", digest=f"{name}{schedule}.0", document=document)
 
 
 @pytest.mark.main_path
