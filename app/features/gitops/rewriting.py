@@ -14,7 +14,6 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.job import Document, Job, JobSpec
-from engine.model.jobs.upgrade_fields import spec_without_upgrade_values
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.workflows import workflow_document
@@ -58,7 +57,7 @@ def _read(part: str) -> Document | None:
 
 
 def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
-    job = structs.replace(job, spec=spec_without_upgrade_values(job.spec))
+    job = structs.replace(job, spec=_as_in_file(job.spec, original, defaults))
     if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
         part = workflow_source_text({**now, SOURCE: part})
@@ -75,6 +74,16 @@ def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) ->
     ):
         raise InvalidDocument([_CANNOT_REWRITE])
     return part
+
+
+def _as_in_file(spec: JobSpec, original: Document, defaults: Defaults) -> JobSpec:
+    """Return a spec with its file's own values for the fields that an upgrade wrote."""
+    if not spec.set_by_upgrade:
+        return spec
+    is_workflow = original["kind"] == workflow_document.KIND
+    own, _ = _parsed(workflow_document.as_job(original) if is_workflow else original, defaults)
+    values = {name: getattr(own, name) for name in spec.set_by_upgrade}
+    return structs.replace(spec, **values, set_by_upgrade=())
 
 
 def _parsed(document: Document, defaults: Defaults) -> tuple[JobSpec, bool]:

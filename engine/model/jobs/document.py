@@ -143,7 +143,6 @@ def parse_job(
     spec = structs.replace(
         timed,
         guarantee=guarantee,
-        repeatable=reader.flag("repeatable", False) and guarantee is Guarantee.AT_MOST_ONCE,
         name=name or "-",
         namespace=namespace,
         description=reader.text("description"),
@@ -173,7 +172,7 @@ def parse_job(
         mail_output=_mail_output(reader),
         keep_log=reader.flag("keep_log", False),
     )
-    spec = with_upgrade_fields(reader, spec, stored.spec if stored else None)
+    spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
     if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):

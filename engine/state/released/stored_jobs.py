@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from msgspec import structs
 
 from engine.model.jobs.compatibility import Behavior
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import COMMAND, Guarantee, Job, JobSpec
 from engine.model.jobs.release_marks import MARKED_BEHAVIORS, EarlierRelease
 from engine.model.resource import FROM_0_1_2
 from engine.model.runs.inputs import evaluates_expressions
@@ -73,14 +73,15 @@ def _converted(job: Job) -> Job:
     behaviors = {behavior for behavior in marked if _MATTERS_FOR[behavior](spec)}
     if _sends_expressions_as_text(spec):
         behaviors.add(Behavior.EXPRESSIONS_ARE_TEXT)
+    fields: dict[str, Any] = {"compatibility": tuple(sorted(behaviors))} if behaviors else {}
     # Release 0.1.4 separated the streams of every version that it saved.
-    is_saved_by_0_1_4 = job.upgraded_version != job.version
-    fields = {
-        "compatibility": tuple(sorted(behaviors)),
-        "separate_streams": is_saved_by_0_1_4 and any(part.runs_shell for part in spec.parts),
-    }
-    if written := {name: value for name, value in fields.items() if value}:
-        spec = structs.replace(spec, **written, set_by_upgrade=tuple(written))
+    if job.upgraded_version != job.version and any(part.runs_shell for part in spec.parts):
+        fields["separate_streams"] = True
+    # It did not record whether the owner asked for this guarantee, or got it from the short form.
+    if spec.protocol == COMMAND and spec.guarantee is Guarantee.AT_MOST_ONCE:
+        fields["repeatable"] = False
+    if fields:
+        spec = structs.replace(spec, **fields, set_by_upgrade=tuple(fields))
     return structs.replace(job, spec=spec, upgraded_from=None, upgraded_version=0)
 
 

@@ -131,6 +131,15 @@ def test_a_value_that_a_user_wrote_is_removed_with_its_line():
     assert parse_job(source_of(job), separated)[0] == job.spec
 
 
+def test_a_short_document_is_no_edit_of_the_job_that_it_created_before_the_upgrade():
+    short = {"name": "a", "schedule": "@daily", "command": "true"}
+    fields = exported(unsaved_job(parse_job(short | {"repeatable": False})[0]))
+    del fields["name"]
+    job = upgraded(6, fields | {"webhook": None})
+    assert parse_job(short, job)[0] == job.spec
+    assert parse_job(short | {"repeatable": True}, job)[0].repeatable
+
+
 def test_steps_have_the_fields_of_their_workflow():
     nodes = {"call": HTTP, "run": {"type": "script", "config": {"run": "true"}}}
     assert step_job(upgraded(6, dispatch("workflow", nodes=nodes)), "run").spec.separate_streams
