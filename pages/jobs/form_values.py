@@ -53,6 +53,8 @@ def _is_shown_as_written(path: str, value: Any) -> bool:
     """Return whether a field's widgets accept this value, whether or not it is valid."""
     if path in _TEXT_FIELDS:
         return isinstance(value, str)
+    if path == "repeatable":  # parsed alone, it would lack its guarantee
+        return isinstance(value, bool)
     if path in INPUT_FIELDS:
         return True
     if not isinstance(value, dict):

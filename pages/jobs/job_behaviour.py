@@ -50,7 +50,7 @@ def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -
 
 
 def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Show a command's fields `mail_output` and `as_cron`, and return those that are set."""
+    """Show the fields that only a command has, and return those that are set."""
     to = draft.base.get("mail_output") or ""
     values = {
         "mail_output": text_field(
@@ -67,6 +67,13 @@ def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
                 draft, "as_cron", bool(draft.base.get("as_cron")), defaults.get("as_cron")
             ),
             help="It needs no slot, and follows Missed runs while its worker is away.",
+        ),
+        "repeatable": st.checkbox(
+            "A repair of all its work may repeat it",
+            **_field_for_target(
+                draft, "repeatable", bool(draft.base.get("repeatable")), defaults.get("repeatable")
+            ),
+            help="Otherwise, a command that is never sent again is repeated only by force.",
         ),
     }
     return {name: value for name, value in values.items() if value}

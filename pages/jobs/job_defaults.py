@@ -50,9 +50,10 @@ NEW_JOB: dict[str, Any] = {
 
 def target_defaults(protocol: str, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return a target type's own defaults, for the fields of a new job that were not changed."""
-    names = CRON_DEFAULTS if protocol == COMMAND else ("timeout", "retry_policy")
+    defaults = CRON_DEFAULTS | {"repeatable": True}
+    names = defaults if protocol == COMMAND else ("timeout", "retry_policy")
     return {
-        name: CRON_DEFAULTS[name]
+        name: defaults[name]
         for name in names
         if protocol in COMMAND_PROTOCOLS and values.get(name) == NEW_JOB.get(name)
     }
