@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.kit import cpu_record
 
-SHARE = 0.17
+SHARE = 0.09
 """The share of the quick suite's recorded time that the cheapest modules may take.
 
 A share selects the same modules on a fast and on a slow machine. With the main paths and the start

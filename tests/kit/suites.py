@@ -16,7 +16,7 @@ from tests.kit.shards import assign_shards, parse_shard
 
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
-"""A test with one of these markers is in the extended suite. `main_path` overrides `slow`."""
+"""A test with one of these markers is in the extended suite. `main_path` overrides a slow module."""
 MAIN_PATH = re.compile(r"^@pytest\.mark\.main_path\b", re.M)
 EXTENDED_MODULE = re.compile(rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b", re.M)
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
@@ -127,7 +127,9 @@ def pytest_ignore_collect(collection_path, config):
 
 
 def _suites(item):
-    if _has_marker(item, EXTERNAL if _has_marker(item, {"main_path"}) else EXTENDED):
+    is_slow_itself = any(marker.name == "slow" for marker in item.own_markers)  # such as `size`
+    is_main_path = _has_marker(item, {"main_path"}) and not is_slow_itself
+    if _has_marker(item, EXTERNAL if is_main_path else EXTENDED):
         return {"extended"}
     if item.nodeid.startswith("tests/tidy/") or _has_marker(item, {"convention"}):
         return {"check"}

@@ -27,14 +27,15 @@ def has_main_path(path):
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "pytestmark"
     )
     tests = [
-        of_module | markers_in(node.decorator_list)
+        (markers_in(node.decorator_list), of_module)
         for node in body
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
         if node.name.startswith("test_")
     ]
     return any(
-        not markers & EXTERNAL if "main_path" in markers else is_main and not markers & EXTENDED
-        for markers in tests
+        not inherited & EXTERNAL if "main_path" in own else is_main and not inherited & EXTENDED
+        for own, inherited in tests
+        if not own & EXTENDED
     )
 
 

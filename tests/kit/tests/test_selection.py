@@ -8,6 +8,12 @@ from tests.kit.scratch_tree import names_run, run_pytest, write_tree
 from tests.kit.shards import assign_shards
 from tests.kit.suites import batch_of
 
+SIZES = """
+import pytest
+{}
+@pytest.mark.parametrize("size", [1, pytest.param(9, marks=pytest.mark.slow)])
+def test_sizes(size): assert size == 1
+""".format("@pytest.mark.main_path")
 MAIN_PATH = "import pytest\n{}\n@pytest.mark.main_path\ndef test_{}(): pass\ndef test_{}(): pass\n"
 
 
@@ -31,6 +37,12 @@ def test_the_core_has_main_paths_and_cheap_and_new_modules_and_imports_no_other(
         quick = names_run(run_pytest(tmp_path, "--suite=quick"))
         assert quick == names_run(core) | {"expensive", "unmarked"}
         assert names_run(run_pytest(tmp_path, "--suite=extended")) == {"slow"}
+
+
+@pytest.mark.slow
+def test_the_full_size_of_a_main_path_stays_in_the_extended_suite(tmp_path):
+    write_tree(tmp_path, {"tests/test_sizes.py": SIZES})
+    assert "1 passed, 1 deselected" in run_pytest(tmp_path, "--suite=quick").stdout
 
 
 @pytest.mark.slow
