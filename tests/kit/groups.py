@@ -50,7 +50,8 @@ GATE = (
     "tests/integration/test_released",
     # An installed wheel
     "tests/integration/test_installation.py",
-    # One browser journey
+    # One browser journey, and what a new user sees first
+    "tests/browser/test_demo_defaults.py",
     "tests/browser/test_journeys.py::test_user_finds_why_a_run_failed",
 )
 """The group `gate` has the tests whose IDs start like this, and those marked `delivery`."""
