@@ -16,7 +16,7 @@ from tests.kit.shards import assign_shards, parse_shard
 
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
-"""A test with one of these markers is in the extended suite. `main_path` overrides a slow module."""
+"""A test with one of these markers is in the extended suite. See also `_suites`."""
 MAIN_PATH = re.compile(r"^@pytest\.mark\.main_path\b", re.M)
 EXTENDED_MODULE = re.compile(rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b", re.M)
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
