@@ -79,8 +79,8 @@ def pytest_addoption(parser):
     )
     parser.addoption(
         "--group",
-        choices=[*GROUPS, *SERVERS, "gate", "core"],
-        help="run one group of the extended suite, or the group core of the quick suite",
+        choices=[*GROUPS, *SERVERS, "gate", "core", "rest"],
+        help="run one group of the extended suite, or the core or the rest of the quick suite",
     )
     parser.addoption(
         "--shard", type=parse_shard, metavar="K/N", help="run one of N equal parts of a suite"
@@ -117,7 +117,8 @@ def pytest_ignore_collect(collection_path, config):
     if shard and config.stash[SHARDS].get(module, 1) != shard[0]:
         return True
     if suite == "quick" and not MAIN_PATH.search(source):
-        is_left_out = group == "core" and not is_core_module(module, config.rootpath)
+        is_core = group in ("core", "rest") and is_core_module(module, config.rootpath)
+        is_left_out = not is_core if group == "core" else is_core
         return bool(is_left_out or EXTENDED_MODULE.search(source)) or None
     if group == "gate":
         return not has_gate_tests(collection_path, config.rootpath) or None
@@ -138,6 +139,8 @@ def _suites(item):
 
 
 def _is_in_group(item, group):
+    if group == "rest":
+        return not _is_in_group(item, "core")
     if group != "core":
         return group is None or is_in_group(item, group)
     module = item.nodeid.partition("::")[0]

@@ -56,7 +56,8 @@ async def test_a_lane_has_finished_open_and_planned_runs(
     running = await trigger(client)
     door.begin(running)
     waiting = await trigger(client)
-    (lane,) = (await get_timeline(door, client, ahead=300))["lanes"]
+    (first_us,) = door.store.view.next_fires().values()  # a slow machine may have passed it
+    (lane,) = (await get_timeline(door, client, until=rfc3339(first_us + 270_000_000)))["lanes"]
     assert lane["label"] == "default/nightly"
     assert kinds(lane) == ["run", "open", "open"] + ["planned"] * 5
     ids = [mark["execution_id"] for mark in lane["marks"]]

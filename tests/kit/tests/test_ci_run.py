@@ -38,7 +38,8 @@ def test_the_gate_leaves_nothing_out(tmp_path):
     assert calls == {
         "make setup",
         "make check",
-        "make test-quick OPTIONS=",
+        "make test",
+        "make test-quick OPTIONS=--group=rest",
         "make test-extended GROUP=gate OPTIONS=",
     }
 
