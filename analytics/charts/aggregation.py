@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime, timedelta
 from itertools import pairwise
+from math import log1p
 from typing import Any, Final
 
 from analytics.charts.bins import bin_label, histogram_edges, time_step
@@ -28,6 +29,8 @@ INTERVALS_MAX: Final = 200
 DOT_COLUMNS, DOT_ROWS = 160, 40
 EXACT_DOTS_MAX: Final = 2_500
 """Up to this many runs each have their own dot."""
+LINEAR_RANGE_MAX: Final = 25
+"""If the longest run takes this many times as long as a typical one, a linear axis hides those."""
 OTHERS: Final = "(others)"
 PREVIOUS: Final = "previous period"
 FAILED: Final = "failed"
@@ -88,10 +91,13 @@ class Aggregator:
         is_bad = measure.is_tally and "is_failure" in measure.sql
         self._color = STATUS_COLOR[FAILED] if is_bad else ACCENT
 
-    def series(self, start: datetime, end: datetime) -> Chart:
+    def series(self, start: datetime, end: datetime, *, mixes_jobs: bool = False) -> Chart:
         """Draw the measure over time: totals as bars, and otherwise a line above the runs."""
         is_total, span_s = self._measure.statistic == "total", (end - start).total_seconds()
         has_dots = not (is_total or self._measure.is_tally)
+        is_wide = 0 < LINEAR_RANGE_MAX * (self._geometric_mean or 0) < self._high
+        is_durations = has_dots and self._measure.unit == "ms" and self._low >= 0
+        is_logarithmic = mixes_jobs and is_durations and is_wide
         runs_per_group = self.count // max(1, len(self.groups))
         least = 16 if has_dots else 100  # without dots, long intervals would hide a short outage
         wanted = runs_per_group if is_total else runs_per_group // 5
@@ -118,7 +124,11 @@ class Aggregator:
             step_s=step_s,
             x_range=(start.isoformat(), end.isoformat()),
             bands=bands if has_bands else (),
-            dots=self._dots("time", "epoch(time)", span_s) if has_dots else (),
+            dots=self._dots("time", "epoch(time)", span_s, is_logarithmic=is_logarithmic)
+            if has_dots
+            else (),
+            is_logarithmic=is_logarithmic,
+            marks_only=mixes_jobs,
         )
 
     def bars(self) -> Chart:
@@ -246,12 +256,17 @@ class Aggregator:
     def _colors(self) -> dict[str, str]:
         return series_colors(self.groups) | {OTHERS: GREY} if self._by else {}
 
-    def _dots(self, x: str, position: str, width: float) -> tuple[Dots, ...]:
+    def _dots(
+        self, x: str, position: str, width: float, *, is_logarithmic: bool = False
+    ) -> tuple[Dots, ...]:
         """Return the highest run in each cell of a grid over the chart."""
         cell = f"{x}, value, series"
         if self.count > EXACT_DOTS_MAX:
             x_step, y_step = width / DOT_COLUMNS or 1, (self._high - self._low) / DOT_ROWS or 1
-            cell = f"floor({position} / {x_step}), floor(value / {y_step})"
+            y = "ln(1 + value)" if is_logarithmic else "value"
+            if is_logarithmic:
+                y_step = (log1p(self._high) - log1p(self._low)) / DOT_ROWS
+            cell = f"floor({position} / {x_step}), floor({y} / {y_step})"
         rows = self._run(
             f"{self._with}SELECT arg_max({x}, value)::VARCHAR, max(value), count(*), is_failure, "
             f"arg_max(series, value) FROM points WHERE NOT is_previous GROUP BY {cell}, is_failure "

@@ -18,6 +18,8 @@ STATUS_COLOR: Final = {
 """One color for each status. `status_color` in the console gives badges the same hues."""
 SUCCESS_OPACITY: Final = 0.55
 """Opacity of successful runs, reduced so that failures stand out."""
+BAND_OPACITY: Final = 0.16
+"""Opacity of a chart's outer band. The band inside it has twice as much."""
 GREY: Final = "#7C8794"
 GRID: Final = "#7C879422"
 ACCENT: Final = "#6366F1"

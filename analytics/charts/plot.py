@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, datetime, timedelta
+from math import inf
 from textwrap import shorten, wrap
 from typing import Final
 
-from analytics.charts.colors import ANNOTATION_COLOR, GRID, STATUS_COLOR, translucent
+from analytics.charts.colors import ANNOTATION_COLOR, BAND_OPACITY, GRID, STATUS_COLOR, translucent
 from analytics.charts.parts import (
     Figure,
     band,
@@ -24,13 +25,15 @@ from analytics.reports.document import Chart
 
 SERIES, DOTS, ANNOTATIONS = "series", "dots", "annotations"
 MARKERS_MAX: Final = 60
-SHADED_MAX: Final = 12
-"""With more annotations of one kind than this, their periods are not shaded."""
 EXPECTED_MARGIN: Final = 0.03
 """The share of the time axis by which an expected range extends beyond its anomaly."""
 CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
 FEW_NAMES, NAMES_MAX = 8, 25
+_LOG_TICKS: Final = {
+    1: "1 ms", 10: "10 ms", 100: "100 ms", 1_000: "1 s", 10_000: "10 s", 60_000: "1 min",
+    600_000: "10 min", 3_600_000: "1 h", 36_000_000: "10 h",
+}
 _SYMBOLS: Final = {
     "competing job": "circle-open",
     "anomaly": "diamond",
@@ -56,15 +59,15 @@ def plot(chart: Chart, height: int = 260) -> Figure:
         return [*map(escape_for_plotly, labels)]
 
     def ys(values: Iterable[float | None]) -> list[float | None]:
-        return [None if value is None else value / y_size for value in values]
+        floor = min(_LOG_TICKS) if chart.is_logarithmic else -inf  # zero has no logarithm
+        return [None if value is None else max(floor, value) / y_size for value in values]
 
     x, traces = xs(chart.labels, chart.step_s), []
     for index, dots in enumerate(chart.dots):
         traces.append(_dots(chart, index) | {"x": xs(dots.x), "y": ys(dots.y)})
-    for shaded in chart.bands:
-        low, high = band(
-            [*map(str, x)], ys(shaded.low), ys(shaded.high), translucent(shaded.color, 0.16)
-        )
+    for depth, shaded in enumerate(chart.bands, 1):
+        color = translucent(shaded.color, depth * BAND_OPACITY)
+        low, high = band([*map(str, x)], ys(shaded.low), ys(shaded.high), color)
         traces += [
             low | {"connectgaps": True},
             high | {"connectgaps": True, "name": shaded.name, "showlegend": True},
@@ -84,8 +87,11 @@ def plot(chart: Chart, height: int = 260) -> Figure:
     if "labelalias" in frame["xaxis"] and FEW_NAMES < len(chart.labels) <= NAMES_MAX:
         frame["xaxis"] |= {"dtick": 1, "tickfont": {"size": 11}}
         frame["height"] += 3 * max(len(_tick(label)) for label in chart.labels)  # they are slanted
-    frame["yaxis"] |= _value_axis(_largest(chart)[1], chart.unit)
-    if chart.bands and chart.dots and (largest := _largest(chart)[1]):
+    largest = _largest(chart)[1]
+    frame["yaxis"] |= (
+        _log_axis(y_size) if chart.is_logarithmic else _value_axis(largest, chart.unit)
+    )
+    if chart.bands and chart.dots and largest and not chart.is_logarithmic:
         # After a volatile period, a detector's band is so wide that it would flatten the runs.
         frame["yaxis"]["autorangeoptions"] = {"clipmax": 1.5 * largest / y_size}
     if chart.annotations:  # they have a strip of their own
@@ -118,6 +124,11 @@ def _value_axis(largest: float, unit: str) -> Figure:
         "money": {"tickprefix": "$", "exponentformat": "none"},
     }
     return axes.get(unit, {})
+
+
+def _log_axis(y_size: float) -> Figure:
+    ticks = {"tickvals": [ms / y_size for ms in _LOG_TICKS], "ticktext": [*_LOG_TICKS.values()]}
+    return ticks | {"type": "log", "title": {"text": "logarithmic scale"}}
 
 
 def _x_axis(chart: Chart) -> Figure:
@@ -252,7 +263,7 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
     for event in chart.annotations:
         color = ANNOTATION_COLOR[event.kind]
         span = {"type": "rect", "x0": event.start, "x1": event.end, "layer": "below"}
-        if sum(other.kind == event.kind for other in chart.annotations) <= SHADED_MAX:
+        if chart.shades(event):
             yield span | {
                 "yref": "paper",
                 "y0": 0,

@@ -64,7 +64,8 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     start, end = period.position(period.since_us), period.position(period.until_us)
     match view.kind:
         case "series":
-            chart, annotations = points.series(start, end), [*_annotations(run, view, period)]
+            chart = points.series(start, end, mixes_jobs=len(view.jobs) != 1)
+            annotations = [*_annotations(run, view, period)]
             if len(annotations) > ANNOTATIONS_MAX:
                 note = f"{chart.note} Only the latest {ANNOTATIONS_MAX} events are marked."
                 chart = replace(chart, note=note.strip())

@@ -18,6 +18,8 @@ Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "ex
 Shape: TypeAlias = Literal["bars", "line", "area", "points", "grouped_bars", "heatmap"]
 Axis: TypeAlias = Literal["category", "number", "time"]
 GRID_COLUMNS: Final = 12
+SHADED_MAX: Final = 12
+"""With more annotations of one kind than this, their periods are not shaded."""
 
 
 class Column(msgspec.Struct, frozen=True):
@@ -88,6 +90,9 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         edges: if the labels name the bins of a histogram, the limits of those bins.
         x_range: the ends of the x axis, written like labels.
         x_format: the `strftime` format of times whose date means nothing.
+        is_logarithmic: whether an interactive chart of durations has a logarithmic value axis.
+        marks_only: whether the periods of the annotations are left unshaded, because each concerns
+            only some of the chart's jobs.
         note: a sentence that is shown with the chart.
     """
 
@@ -110,6 +115,13 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     x_format: str = ""
     x_unit: Unit = "exact"
     note: str = ""
+    is_logarithmic: bool = False
+    marks_only: bool = False
+
+    def shades(self, event: Annotation) -> bool:
+        """Return whether the period of an annotation is shaded."""
+        alike = sum(other.kind == event.kind for other in self.annotations)
+        return not self.marks_only and alike <= SHADED_MAX
 
     def series_colors(self) -> tuple[str, ...]:
         """Return the color of each series, as `#RRGGBB`."""

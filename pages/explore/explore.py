@@ -11,7 +11,8 @@ from analytics.charts.view_sql import title_of
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.layout import header
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card, header
 from app.console.widgets.pin import pin_button
 from app.console.widgets.run_filter import open_in_sql
 from app.console.widgets.time_range import RECENT_PRESETS, time_range_control
@@ -33,6 +34,7 @@ PAGE = Page(
     keywords="charts heatmap calendar statistics",
 )
 ZOOM, COMPARE = "Drag to zoom", "Drag to compare"
+ANOMALIES_SHOWN: Final = 8
 PANDAS: Final = """from chronos_client import Client
 
 sql = {sql}
@@ -78,6 +80,20 @@ def render(console: Console) -> None:
         st.rerun()
     if selected:
         selected_runs(console, spec, selected)
+    else:
+        _anomalies(console, drawn)
+
+
+def _anomalies(console: Console, drawn: types.RunChart) -> None:
+    """Name the anomalies that the chart marks, which shows the jobs that changed."""
+    marks = [mark for mark in drawn["chart"].get("annotations", ()) if mark["kind"] == "anomaly"]
+    if not marks:
+        return
+    with card("Anomalies in this period", "the latest first", key="explore_anomalies"):
+        for mark in marks[:ANOMALIES_SHOWN]:
+            console.link(plain(mark["text"]), "anomalies", finding=mark["id"])
+        if marks[ANOMALIES_SHOWN:]:
+            console.link("All anomalies", "anomalies")
 
 
 def _toolbar(console: Console, spec: ChartSpec, drawn: types.RunChart) -> bool:

@@ -11,8 +11,8 @@ from reportlab.graphics.shapes import Circle, Drawing, Group, Line, Polygon, Pol
 from reportlab.lib import colors
 from reportlab.pdfbase.pdfmetrics import stringWidth
 
-from analytics.charts.colors import ANNOTATION_COLOR, STATUS_COLOR
-from analytics.charts.plot import CELL_SIZE, MARKERS_MAX, SHADED_MAX
+from analytics.charts.colors import ANNOTATION_COLOR, BAND_OPACITY, STATUS_COLOR
+from analytics.charts.plot import CELL_SIZE, MARKERS_MAX
 from analytics.reports.document import Chart
 from analytics.reports.renderers.pdf_text import REGULAR, font_runs
 from analytics.reports.renderers.ticks import time_ticks, value_ticks
@@ -140,7 +140,7 @@ class _Plot:
                 [(start, self._top + 2), (start - 2, self._top + 6), (start + 2, self._top + 6)],
                 color,
             )
-            if len(self._chart.annotations) <= SHADED_MAX:
+            if self._chart.shades(event):
                 self._box(
                     start,
                     end - start,
@@ -157,8 +157,8 @@ class _Plot:
         for depth, band in enumerate(self._chart.bands, 1):
             edges = zip([*self._xs, *self._xs[::-1]], [*band.low, *band.high[::-1]], strict=True)
             if outline := [(x, self._y(value)) for x, value in edges if value is not None]:
-                self._fill(outline, _color(band.color, 0.16))
-                self._legend[band.name] = _color(band.color, 1 - 0.84**depth)  # they overlap
+                self._legend[band.name] = _color(band.color, depth * BAND_OPACITY)
+                self._fill(outline, self._legend[band.name])
         for dots in self._chart.dots:
             radius, opacity = (1.4, 1.0) if dots.color == STATUS_COLOR["failed"] else (0.9, 0.55)
             color = self._legend[dots.name] = _color(dots.color, opacity)

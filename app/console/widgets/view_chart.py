@@ -112,6 +112,8 @@ def view_chart(
             mark for mark in drawn["chart"].get("annotations", ()) if mark["kind"] != "anomaly"
         ]
         drawn["chart"]["annotations"] = [msgspec.to_builtins(anomaly), *events]
+        if drawn["chart"].pop("marks_only", False):  # only this anomaly concerns all of the jobs
+            drawn["chart"]["annotations"][1:] = [mark | {"end": mark["start"]} for mark in events]
     if gesture := show_chart(console, spec, drawn, key=key, height=height):
         console.go("explore", **gesture.spec.params(console, gesture.selection))
     with links_row():
