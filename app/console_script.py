@@ -19,8 +19,9 @@ from app.console.login import (
 from app.console.menu import Menu
 from app.console.namespace_switcher import namespace_switcher, show_chosen_namespace
 from app.console.navigation import find_pages
-from app.console.session import Console, connect, sync_browser_url
+from app.console.session import Console, connect
 from app.console.together.presence import show_presence
+from app.console.url_state import follow_url
 from app.console.widgets.browser_scripts import install_browser_scripts
 from app.console.widgets.format import plain
 from app.console.widgets.palette import palette
@@ -64,7 +65,7 @@ def main() -> None:
         install_browser_scripts()
     st.html(STYLE)
     console.show_flash()
-    sync_browser_url(chosen.url_path)
+    follow_url(chosen.url_path)
     show_presence(chosen.url_path, st.query_params)
     show_chosen_namespace(console)
     menu.show_tabs()

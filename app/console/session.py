@@ -37,9 +37,8 @@ _ZONE_KEY = "zone"
 SIDEBAR_PARAMS = (NAMESPACE_KEY, _ZONE_KEY)
 _FLASH = "_flash"
 _INTENT = "_intent_"
-_SHOWN = "_shown"
-_IDENTIFYING_PARAMS = ("id", "run")
-"""URL parameters that identify which resource or run a page shows."""
+SHOWN = "_shown"
+"""Session state key for the page that was last shown, and the parameters that identify its item."""
 WRITE_TIMEOUT_S = 120.0
 """How long a page waits for the result of a write, which a busy node can be slow to return."""
 SLOW_WRITE = (
@@ -146,6 +145,8 @@ class Console:
         """Switch to another page, with its parameters in the URL."""
         for name in SIDEBAR_PARAMS:  # Streamlit keeps these, and refuses to set them
             params.pop(name, None)
+        if st.session_state.get(SHOWN, ("",))[0] == page:  # it must drop its other filters too
+            st.session_state[SHOWN] = page, None
         st.switch_page(self._pages[page], query_params=params)
 
     def link(self, label: str, page: str, **params: str) -> None:
@@ -227,18 +228,6 @@ class Console:
         messages = [plain(format_warning(warning)) for warning in warnings]
         icon = ":material/warning:" if messages else ":material/check:"
         self.flash("\n\n".join(filter(None, [text, *messages])), icon)
-
-
-def sync_browser_url(page: str) -> None:
-    """Update the browser's URL after a link to another item on the same page.
-
-    Streamlit updates the URL only when the page itself changes.
-    """
-    named = {name: st.query_params[name] for name in _IDENTIFYING_PARAMS if name in st.query_params}
-    before = st.session_state.get(_SHOWN, (page, named))
-    st.session_state[_SHOWN] = page, named
-    if before[0] == page and before[1] != named:
-        st.query_params.update(named)
 
 
 def show_failure(error: ApiError | Unreachable) -> None:
