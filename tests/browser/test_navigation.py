@@ -113,3 +113,18 @@ def test_a_live_event_does_not_cancel_a_navigation(console: str, private_page: P
     page.evaluate(f"url => {{ ({GO_TO})(url); live.onmessage() }}", f"{console}/conflicts")
     idle(page)
     expect(page.locator(".st-key-head_Conflicts")).to_be_visible()
+
+
+def test_a_job_does_not_open_on_the_tab_of_another(node: Node, console: str, page: Page) -> None:
+    first, second = (
+        node.request("POST", "/api/v1/jobs", json=job(name, node.url, schedule="@yearly"))["id"]
+        for name in ("tab-first", "tab-second")
+    )
+    page.goto(f"{console}/job?id={first}&job_tab=Troubleshoot")
+    expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
+    idle(page)
+    page.keyboard.press("Control+k")
+    page.get_by_role("combobox", name="Search jobs, runs, pages and actions").fill("tab-second")
+    page.get_by_role("option", name="tab-second").first.click()
+    page.wait_for_url(f"**/job?id={second}")
+    expect(page.get_by_role("tab", name="Overview")).to_have_attribute("aria-selected", "true")

@@ -1,0 +1,158 @@
+"""On a fresh demo, every analysis shows with its defaults what the demo's manual says was planted.
+
+With `CHRONOS_TEST_SHOTS=FOLDER`, it saves a screenshot of each view in both themes.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Locator, Page, expect
+
+from analytics.demo import facts
+from app.console.navigation import MENU
+from tests.kit.cluster import ROOT, Node, wait_for
+from tests.kit.console import THEMES, idle
+
+pytestmark = [pytest.mark.browser, pytest.mark.analytics]
+
+ANOMALOUS = {"index-rebuild", "orders-load", "price-feed", "report-build"}
+ADVISED = {"address-check", "margin-report", "parcel-tracking", "price-feed", "report-build"}
+EXPORTS = {job.name for job in facts.HERD}
+
+
+def steady_jobs() -> set[str]:
+    """Return the jobs that the manual lists as showing only random variation."""
+    manual = (ROOT / "docs/getting-started/demo.md").read_text()
+    (row,) = re.findall(r"^\| None \|.*", manual, re.MULTILINE)
+    return set(re.findall(r"`(.+?)`", row))
+
+
+def names_in(part: Locator) -> set[str]:
+    return set(re.findall(r"[a-z]+(?:-[a-z]+)+", part.inner_text()))
+
+
+class Visitor:
+    """Clicks through the console in one session, and checks that no page shows an error."""
+
+    def __init__(self, page: Page):
+        self.page, self.main = page, page.get_by_test_id("stMain")
+
+    def open(self, title: str, menu: str = "menu") -> None:
+        self.page.locator(f".st-key-{menu}").get_by_role("link", name=title).click()
+        current = "menu_current" if menu == "menu" else "tab_current"
+        expect(self.page.locator(f".st-key-{current}")).to_contain_text(title)
+        self.check(title)
+
+    def press(self, name: str, role: str = "button") -> None:
+        self.main.get_by_role(role, name=re.compile(rf"{name}\b")).last.click()
+        idle(self.page)
+
+    def card(self, key: str) -> Locator:
+        return self.page.locator(f".st-key-card_{key}")
+
+    def check(self, name: str) -> None:
+        idle(self.page)
+        errors = self.page.locator("[data-testid=stException], [data-testid=stAlertContentError]")
+        assert not errors.all_inner_texts(), name
+        if folder := os.environ.get("CHRONOS_TEST_SHOTS"):
+            for theme in reversed(THEMES):
+                self.page.emulate_media(color_scheme=theme)
+                idle(self.page)
+                self.page.screenshot(path=Path(folder, f"{name}-{theme}.png"))
+
+
+def test_the_default_views_show_what_was_planted(node: Node, console: str, page: Page) -> None:
+    node.request("POST", "/api/v1/demo?company=true")
+    page.goto(console)
+    visitor = Visitor(page)
+    for title in MENU:
+        if title not in ("Insights", "Reports"):  # they follow once the history is analyzed
+            visitor.open(title)
+    check_links_of_figures(visitor)
+
+    def anomalous_jobs() -> set[str]:
+        query = {"sql": "SELECT job_name FROM anomalies"}
+        return {name for (name,) in node.request("POST", "/api/v1/sql", json=query)["rows"]}
+
+    wait_for(lambda: anomalous_jobs() >= ANOMALOUS, what="the planted anomalies are found")
+    check_explore(visitor)
+    check_recommendations(visitor)
+    check_plan(visitor)
+    check_other_insights(visitor)
+    check_weekly_report(visitor)
+
+
+def check_links_of_figures(visitor: Visitor) -> None:
+    page = visitor.page
+    visitor.open("Runs")
+    search = visitor.main.get_by_role("textbox", name="Search")
+    search.fill("price-feed")
+    search.press("Enter")
+    page.wait_for_url(re.compile("price-feed"))
+    idle(page)
+    visitor.open("Overview")
+    figure = page.locator(".st-key-figures").get_by_role("link", name=re.compile(r"\d+ failed"))
+    failed = re.findall(r"\d+", figure.inner_text())[0]
+    figure.click()
+    expect(search).to_have_value("")
+    expect(visitor.main.get_by_text(re.compile(rf"\b{failed} runs?$"))).to_be_visible()
+
+
+def check_explore(visitor: Visitor) -> None:
+    visitor.open("Insights")
+    listed = names_in(visitor.card("explore_anomalies"))
+    assert listed >= ANOMALOUS
+    assert listed.isdisjoint(steady_jobs())
+    chart = visitor.card("explore").locator(".js-plotly-plot")
+    expect(chart).to_contain_text("logarithmic scale")
+    expect(chart.locator(".shapelayer path")).to_have_count(0)
+
+
+def check_recommendations(visitor: Visitor) -> None:
+    visitor.open("Recommendations", "page_tabs")
+    expect(visitor.main).to_contain_text("Spread out start times")
+    listed = names_in(visitor.main)
+    assert listed >= ADVISED
+    assert listed.isdisjoint(steady_jobs())
+
+
+def check_plan(visitor: Visitor) -> None:
+    visitor.press("Plan the night", "link")
+    visitor.main.get_by_role("button", name="Plan", exact=True).click()
+    peak = visitor.main.get_by_test_id("stMetricValue").first
+    before, after = map(int, peak.inner_text().split("→"))
+    assert len(EXPORTS) <= before <= len(EXPORTS) + 4  # with the jobs of every full hour
+    assert after < len(EXPORTS)  # the orders that arrive together while loading are load too
+    moves = visitor.main.get_by_role("table")
+    expect(moves).to_contain_text("export-")
+    moved = {name for name in names_in(moves) if not name.startswith("demo-")}
+    assert moved <= EXPORTS
+    assert len(moved) >= before - after
+    visitor.check("Plan the night")
+
+
+def check_other_insights(visitor: Visitor) -> None:
+    visitor.open("Anomalies", "page_tabs")
+    for name in ANOMALOUS:
+        expect(visitor.main).to_contain_text(name)
+    assert names_in(visitor.main).isdisjoint(steady_jobs())
+    visitor.open("Costs", "page_tabs")
+    expect(visitor.main.get_by_test_id("stMetric").first).to_contain_text("$")
+    visitor.open("Forecasts", "page_tabs")
+
+
+def check_weekly_report(visitor: Visitor) -> None:
+    visitor.open("Reports")
+    changes = visitor.main.locator("[class*=st-key-card_report_section]", has_text="What changed")
+    changes.scroll_into_view_if_needed()
+    rows = changes.locator("tbody tr")  # the grid is a canvas, with a table for screen readers
+    expect(rows.filter(has_text="orders-load")).to_contain_text("Failed once")
+    for name in steady_jobs() | EXPORTS:
+        expect(rows.filter(has_text=name)).to_have_count(0)
+    with visitor.page.expect_download() as download:
+        visitor.press("PDF")
+    assert Path(download.value.path()).read_bytes().startswith(b"%PDF")

@@ -1,0 +1,34 @@
+"""A plan that changes the order of jobs lists the pairs, and needs a confirmation."""
+
+import pytest
+
+from tests.kit.tables import table_of
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def jobs(pages):
+    for name, hour in (("extract", 1), ("report", 2)):
+        job = {"name": name, "schedule": f"0 {hour} * * *", "enabled": True}
+        pages.client.jobs.create(job | {"webhook": {"url": "http://127.0.0.1:9/"}})
+
+
+def test_reversed_pairs_are_listed_before_a_plan_is_applied(run, pages):
+    command = ("insight", "recommend", "plan", "extract", "--hours", "03:00-04:00")
+    assert "would pass another job: default/extract" in run(*command).output
+    refused = run(*command, "--reorder", "--apply", stdin="n\n")
+    assert "default/report would no longer start after default/extract" in refused.output
+    assert pages.client.jobs.read("extract")["schedule"] == "0 1 * * *"
+    assert run(*command, "--reorder", "--apply", "--yes").exit_code == 0
+    assert pages.client.jobs.read("extract")["schedule"] == "0 3 * * *"
+
+
+def test_the_console_lists_them_too(pages):
+    app = pages.open("advice.schedules", schedules_view="Plan the night")
+    app.multiselect[0].select("default/extract")
+    app.text_input[0].set_value("03:00-04:00")
+    app.checkbox[1].check()
+    next(button for button in app.button if button.label == "Plan").click().run()
+    assert "changes the order of 1 pair of jobs" in app.warning[0].value
+    assert len(table_of(app, "reversed").ids) == 1
