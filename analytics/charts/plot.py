@@ -31,8 +31,15 @@ CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
 FEW_NAMES, NAMES_MAX = 8, 25
 _LOG_TICKS: Final = {
-    1: "1 ms", 10: "10 ms", 100: "100 ms", 1_000: "1 s", 10_000: "10 s", 60_000: "1 min",
-    600_000: "10 min", 3_600_000: "1 h", 36_000_000: "10 h",
+    1: "1 ms",
+    10: "10 ms",
+    100: "100 ms",
+    1_000: "1 s",
+    10_000: "10 s",
+    60_000: "1 min",
+    600_000: "10 min",
+    3_600_000: "1 h",
+    36_000_000: "10 h",
 }
 _SYMBOLS: Final = {
     "competing job": "circle-open",

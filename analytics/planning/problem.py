@@ -90,7 +90,7 @@ class Problem:
         """Return each task's last option that leaves its followers one, or -1 if none does."""
         plan, followers = [len(task.costs) - 1 for task in self.tasks], self.followers()
         previous = None
-        while plan != previous and min(plan) >= 0:
+        while plan != previous and min(plan, default=0) >= 0:
             previous = [*plan]
             for index in reversed(range(len(plan))):
                 plan[index] = min(plan[index], self.allowed(index, plan, followers).stop - 1)
