@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec import Struct, field
+
+FEW_RUNS: Final = 4 * 7
+"""A job with more runs in a week is only ordered among the jobs that run equally often."""
 
 
 class NightJob(Struct, frozen=True, kw_only=True):

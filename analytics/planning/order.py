@@ -15,12 +15,10 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from analytics.planning.night import Night, NightJob
+from analytics.planning.night import FEW_RUNS, Night, NightJob
 from analytics.planning.problem import SLOTS, TOLERANCE, Floats
 from analytics.planning.replay import DAY, awaited_runs
 
-FEW_RUNS: Final = 4 * 7
-"""A job with more runs in a week is only ordered among the jobs that run equally often."""
 USUAL_QUANTILE: Final = 0.9
 """A job that ended in time in this share of the nights comes first, despite a few slow runs."""
 UNKNOWN_LENGTH_MAX: Final = 60

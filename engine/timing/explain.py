@@ -50,6 +50,7 @@ _MONTHS: Final = (
 _WEEKDAYS: Final = tuple(day.title() for day in CRON_WEEKDAYS)
 _NUMBERS: Final = ("first", "second", "third", "fourth", "fifth")
 _TIMES_MAX: Final = 6  # a longer list of clock times is unreadable
+_LEAP_YEAR: Final = 2000
 _COMMON_YEAR: Final = 2001
 _ONCE_A_MONTH: Final = re.compile(r"(?:(?:1?\d|2[0-8])w|l(?:-1?\d)?w?) \*|\* \w+(?:#[1-4]|l)")
 """Matches the special forms of the two day fields that select one day in every month."""
@@ -175,9 +176,13 @@ def _days_in_months(day: str, months: list[int], weekday: str) -> _DayPhrase:
     opening, ending = _days(day, weekday)
     if len(months) == 12:
         return _DayPhrase(opening, ending)
-    names, is_date = [_MONTHS[month - 1] for month in months], day.isdigit() and weekday == "*"
+    is_date = day.isdigit() and weekday == "*"
+    if is_date:  # it never fires in a month that lacks the day
+        long_enough = [month for month in months if int(day) <= monthrange(_LEAP_YEAR, month)[1]]
+        months = long_enough or months
+    names = [_MONTHS[month - 1] for month in months]
     is_quarterly = months == [*range(months[0], 13, 3)] and len(months) == 4
-    if is_date and is_quarterly:  # a month that lacks the day is left out
+    if is_date and is_quarterly:  # most years have no 29 February
         is_quarterly = all(int(day) <= monthrange(_COMMON_YEAR, month)[1] for month in months)
     if is_date and (is_quarterly or len(months) <= 3):
         dates = f"on {_join([f'{int(day)} {name}' for name in names])}"

@@ -9,7 +9,7 @@ from itertools import cycle, pairwise
 from statistics import median, mode
 from typing import Final
 
-from analytics.planning.night import Night, NightJob
+from analytics.planning.night import FEW_RUNS, Night, NightJob
 from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
@@ -29,7 +29,7 @@ from engine.model.kinds.rule import is_within, span_of
 from engine.model.workflows.workflow import is_step
 from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
-from engine.timing.parse import Timing
+from engine.timing.parse import Timing, has_fixed_start
 from engine.timing.shift import moved, times_of_day
 
 FIRES_MAX: Final = SLOTS // 5
@@ -74,7 +74,6 @@ class PlannedWeek:
         self.notes: dict[str, list[str]] = defaultdict(list)
         self._fires: dict[str, list[Instant]] = {}
         self._observed: dict[str, list[RunSpan]] = {}
-        self._namespaces = {job.namespace for job in selected}
         self.machine = partial(machine_of, services.view)
         self._moved = cache(moved)
         self._checked: dict[object, bool] = {}
@@ -153,21 +152,32 @@ class PlannedWeek:
             for semaphore in self._view.resources("semaphore")
         }
         used = {name: permits.get(name, 1) for job in jobs.values() for name in job.semaphores}
+        others = [self._neighbor(job, history[job.id]) for job in neighbors]
+        self._note_frequent_jobs([*jobs.values(), *others])
         return Night(
             jobs=[*jobs.values()],
-            others=[self._neighbor(job, history[job.id]) for job in neighbors],
+            others=others,
             reorder=self._request.reorder,
             permits=used,
             peak=self._request.peak,
         )
 
+    def _note_frequent_jobs(self, jobs: Sequence[NightJob]) -> None:
+        """Name the jobs that run so often that a moved nightly job may pass one of their runs."""
+        moves_rare_job = any(job.delays and len(job.fires) <= FEW_RUNS for job in jobs)
+        frequent = [job.name for job in jobs if job.is_ordered and len(job.fires) > FEW_RUNS]
+        if moves_rare_job and frequent and not self._request.reorder:
+            reason = "Not kept in order with the others, because they run over four times a day"
+            self.notes[reason] = frequent
+
     def _is_ordered(self, job: Job) -> bool:
-        """Return whether a job's hours can imply an order. No user chose those of `@every`."""
-        has_hours = job.spec.has_schedule and not job.spec.schedule.startswith("@every")
-        return has_hours and job.namespace in self._namespaces
+        """Return whether a job's hours can imply an order. `@every` has none without `from`."""
+        text = job.spec.schedule
+        has_hours = has_fixed_start(text) or not text.startswith("@every")
+        return job.spec.has_schedule and has_hours
 
     def _neighbors(self) -> Iterator[Job]:
-        """Yield the other scheduled jobs of the selected namespaces, and store their fire times.
+        """Yield the other scheduled jobs that the caller sees, and store their fire times.
 
         A job without a run in the coming week, such as a monthly one, counts with its next run.
         """

@@ -87,8 +87,8 @@ class Welcome:
 def login_text(config: Config) -> str:
     url, password = config.server.http.url(), config.cluster.data_dir.absolute() / ADMIN_PASSWORD
     user = f" --user admin < {shlex.quote(str(password))}" if password.exists() else ""
-    text = f"\nChronos is running at {url}\n\nTo log in:\n  chronosctl login {url}{user}\n"
-    return text + trust_text(config)
+    command = f"chronosctl login {url} --default{user}"
+    return f"\nChronos is running at {url}\n\nTo log in:\n  {command}\n{trust_text(config)}"
 
 
 def trust_text(config: Config) -> str:

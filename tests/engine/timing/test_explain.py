@@ -48,7 +48,7 @@ from engine.timing.parse import Timing, parse_schedule
         ),
         (
             "0 0 31 */3 *",
-            "On day 31 of the month in January, April, July and October at 00:00, UTC",
+            "Every year on 31 January, 31 July and 31 October at 00:00, UTC",
         ),
         (
             "0 0 1 1-4 *",

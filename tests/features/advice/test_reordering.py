@@ -32,3 +32,16 @@ def test_the_console_lists_them_too(pages):
     next(button for button in app.button if button.label == "Plan").click().run()
     assert "changes the order of 1 pair of jobs" in app.warning[0].value
     assert len(table_of(app, "reversed").ids) == 1
+
+
+@pytest.mark.parametrize(
+    ("reader", "note"),
+    [
+        ({"schedule": "@every 1d from 2027-01-04 01:30"}, "would pass another job"),
+        ({"schedule": "30 1 * * *", "namespace": "finance"}, "would pass another job"),
+        ({"schedule": "30 1-23/4 * * *"}, "over four times a day: default/reader"),
+    ],
+)
+def test_no_kind_of_reader_is_passed_without_a_word(run, pages, reader, note):
+    pages.client.jobs.create({"name": "reader", "url": "http://127.0.0.1:9/"} | reader)
+    assert note in run("insight", "recommend", "plan", "extract", "--hours", "01:35-01:40").output
