@@ -35,11 +35,11 @@ def mark_stored_jobs(state: State, replaced_level: int) -> None:
         release = EarlierRelease.V0_1_0
     for key, job in state.jobs.items():
         state.jobs[key] = structs.replace(job, upgraded_from=release, upgraded_version=job.version)
-    _mark_stored_rules(state, rules)
+    mark_stored_rules(state, rules)
     state.has_marked_jobs, state.replaced_level = True, 0
 
 
-def _mark_stored_rules(state: State, earlier: Rules) -> None:
+def mark_stored_rules(state: State, earlier: Rules) -> None:
     """Mark the alert rules whose scope 0.1.3 would have narrowed, if the cluster skips it."""
     if not earlier.is_0_1_3_or_later:
         for key, rule in state.resources.items():

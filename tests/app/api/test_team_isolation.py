@@ -23,7 +23,7 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
 from engine.model.ownership import Ownership
 from engine.state.levels import rules_at
-from engine.state.rules.resources import mark_stored_rules
+from engine.state.released.stored_jobs import mark_stored_rules
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
