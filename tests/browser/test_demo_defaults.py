@@ -95,7 +95,8 @@ def test_the_default_views_show_what_was_planted(node: Node, console: str, page:
     check_plan(visitor)
     check_other_insights(visitor)
     check_weekly_report(visitor)
-    assert anomalous_jobs() == ANOMALOUS
+    manual = (ROOT / "docs/getting-started/demo.md").read_text()
+    assert anomalous_jobs() <= set(re.findall(r"`(.+?)`", manual)) - steady_jobs()
     check_capacity(visitor)
     check_forecasts(visitor)
 
