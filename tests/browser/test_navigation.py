@@ -123,7 +123,7 @@ def test_a_job_does_not_open_on_the_tab_of_another(node: Node, console: str, pag
     page.goto(f"{console}/job?id={first}&job_tab=Troubleshoot")
     expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
     idle(page)
-    page.keyboard.press("Control+k")
+    page.get_by_role("button", name="Search Ctrl K").click()
     page.get_by_role("combobox", name="Search jobs, runs, pages and actions").fill("tab-second")
     page.get_by_role("option", name="tab-second").first.click()
     page.wait_for_url(f"**/job?id={second}")

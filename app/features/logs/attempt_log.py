@@ -45,6 +45,9 @@ _GONE: Final = (
     "in cold storage that cannot be reached, or predates the restore of a backup"
 )
 _NEVER_STORED: Final = "only an excerpt is available: the release that ran it kept no logs"
+_TURNED_OFF: Final = (
+    "no log is stored, because the job has output: 0; set keep_log: true to store it"
+)
 _OMISSION: Final = " characters left out]\n"
 """Earlier releases recorded only in its text that an excerpt is incomplete."""
 
@@ -141,7 +144,14 @@ async def _find(
     notice = _GONE if is_gone else run.get("attempts_missing", "")
     if is_command and not notice and _OMISSION in text:
         notice = _NEVER_STORED
+    if is_command and not (notice or text) and _stores_no_log(node, run):
+        notice = _TURNED_OFF
     return LogReader.of_text(text, ended_us), "excerpt" if text or notice else "complete", notice
+
+
+def _stores_no_log(node: NodeContext, run: ExecutionDetail) -> bool:
+    job = node.view.job(run["job_id"])
+    return job is not None and not job.spec.stores_log
 
 
 async def _open(

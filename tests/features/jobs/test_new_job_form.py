@@ -75,6 +75,7 @@ def test_a_command_takes_five_controls_and_behaves_as_under_cron(
     assert (job["timeout"], job["retry_policy"]["max_attempts"]) == ("24h", 1)
     rules = job["guarantee"], job["missed_run_policy"], job["concurrency"]
     assert rules == ("at_most_once", "ignore", "allow")
+    assert job["repeatable"]
 
 
 def test_where_sets_the_host_and_keeps_other_labels(node: PageNode) -> None:

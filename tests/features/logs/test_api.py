@@ -131,6 +131,16 @@ def forget(node, run):
     node.door.history.remove(statements, [])
 
 
+@pytest.mark.parametrize("keeps_log", [False, True])
+async def test_a_job_without_output_says_why_it_has_no_log(node, keeps_log):
+    run = await node.start()
+    changes = {"dispatch": {"command": {"output": 0}}, "keep_log": keeps_log}
+    assert (await node.client.patch("/api/v1/jobs/default/load", json=changes)).is_success
+    node.door.finish(run)
+    notice = (await node.read(f"executions/{run}/logs"))["notice"]
+    assert ("set keep_log" in notice) is not keeps_log
+
+
 async def test_a_log_is_deleted_with_its_run(node):
     expired, kept, running = await node.run("a\n"), await node.run("b\n"), await node.start()
     node.logs.append(LogId(running, 1), encode_text(b"c\n", 1, Stream.STDOUT))
