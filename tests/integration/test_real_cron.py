@@ -34,7 +34,7 @@ WORDS = {
 
 def general_notice(name: str, cron: dict[str, object], chronos: dict[str, object]) -> str:
     """Return the words for a difference that the import may state once for all lines, or ""."""
-    if name not in cron and (added := re.match(r"\$(CHRONOS_|TRACEPARENT)", name)):
+    if name not in cron and (added := re.match(r"\$(CHRONOS_|TRACEPARENT|PYTHONUNBUFFERED)", name)):
         return added[1]
     if name in ("directory", "$PWD") and (cron[name], chronos[name]) == ("/var/spool/cron", "/"):
         return "start in /"

@@ -123,10 +123,10 @@ class DependencyOnSetUpJob(Setup):
         self.run("set-up")
 
     def use(self):
-        self.fire("after-set-up")
-        status = self.fire("after-set-up")["status"]
+        runs = [self.fire("after-set-up") for _ in range(2)]
         self.stop_firing("after-set-up")
-        return status
+        # The first fire time always gets the success, and a busy node may end its run last.
+        return max(runs, key=lambda run: run["scheduled_time"])["status"]
 
 
 class ReportOfMissedRuns(Setup):

@@ -76,8 +76,8 @@ _SYSTEM_REMARK: Final = (
 _STATUS_REMARK: Final = "cron ignores the exit status, but Chronos counts any but 0 as a failure"
 _COMMAND_REMARKS: Final = (
     _STATUS_REMARK,
-    "commands also get TRACEPARENT and the CHRONOS_ variables, and start in / if their home "
-    "directory does not exist",
+    "commands also get TRACEPARENT, PYTHONUNBUFFERED and the CHRONOS_ variables, and start in / if "
+    "their home directory does not exist",
     "commands have the resource limits of the node or worker, and its groups if they run as its "
     "user",
 )
