@@ -5,7 +5,7 @@ import pytest
 from tests.integration import released_setups
 from tests.kit.setups import COPY, TODAY, assert_same, find_setups, releases_of, run_everywhere
 
-pytestmark = [pytest.mark.slow, pytest.mark.external]
+pytestmark = [pytest.mark.slow, pytest.mark.external, pytest.mark.timeout(1800)]
 
 CASES = [
     pytest.param(setup, release, id=f"{setup.__name__}-{release}")

@@ -111,6 +111,7 @@ class DependencyOnSetUpJob(Setup):
 
     def store(self):
         super().store()
+        self.run("set-up")
         self.create("""
             name: after-set-up
             schedule: "@every 2s"
@@ -120,7 +121,8 @@ class DependencyOnSetUpJob(Setup):
         """)
 
     def make_history(self):
-        self.run("set-up")
+        if not self.call("GET", "jobs/default/set-up/executions")["executions"]:
+            self.run("set-up")
 
     def use(self):
         runs = [self.fire("after-set-up") for _ in range(2)]
