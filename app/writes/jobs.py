@@ -181,6 +181,8 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
+        if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
+            document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
         if shared is None and not is_restored:
             spec = scoped_job(spec, job.spec, actor, document if said is None else said)

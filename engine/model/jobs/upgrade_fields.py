@@ -1,7 +1,8 @@
 """Reads the fields that an upgrade can write into a job, which are listed in `_DEFAULTS`.
 
 The files that users maintain lack what an upgrade wrote, so a document that omits such a value
-keeps it. Once a user has changed the value, the field is like any other.
+keeps it. Once a user has changed the value, the field is like any other. Only `compatibility` is
+always kept, so that the same files also work for a copy of the job on another cluster.
 """
 
 from __future__ import annotations
@@ -35,11 +36,11 @@ def with_upgrade_fields(
         "separate_streams": reader.flag("separate_streams", False),
         "repeatable": reader.flag("repeatable", False) and spec.guarantee is Guarantee.AT_MOST_ONCE,
     }
-    if stored is None or not stored.set_by_upgrade:
+    if stored is None or not (stored.set_by_upgrade or stored.compatibility):
         return structs.replace(spec, **values)
     unchanged = [
         name
-        for name in stored.set_by_upgrade
+        for name in {*stored.set_by_upgrade, "compatibility"}
         if written.get(name) is None or values[name] == getattr(stored, name)
     ]
     values |= {name: getattr(stored, name) for name in unchanged}
@@ -47,7 +48,8 @@ def with_upgrade_fields(
     lists_behaviors = written.get("compatibility") and READ_BACK_FIELD not in written
     if "compatibility" in unchanged and not lists_behaviors and not stored.has_same_request(spec):
         values["compatibility"] = tuple(sorted({*stored.compatibility} - REQUEST_BEHAVIORS))
-    return structs.replace(spec, **values, set_by_upgrade=tuple(unchanged))
+    set_by_upgrade = tuple(name for name in stored.set_by_upgrade if name in unchanged)
+    return structs.replace(spec, **values, set_by_upgrade=set_by_upgrade)
 
 
 def _behaviors(reader: Reader) -> tuple[Behavior, ...]:

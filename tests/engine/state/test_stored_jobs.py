@@ -118,6 +118,14 @@ def test_a_new_request_keeps_only_the_behaviors_that_its_author_lists():
     assert (spec.compatibility, spec.has_expressions) == (job.spec.compatibility, False)
 
 
+def test_a_copy_is_edited_like_its_original():
+    job = upgraded(3, POLLED)
+    copy = unsaved_job(parse_job(exported(job))[0])
+    assert parse_job(source_of(job), copy)[0] == copy.spec
+    patched = job_document(copy) | {"webhook": {"url": "http://b.example/"}}
+    assert parse_job(patched, copy)[0].compatibility == (LONG,)
+
+
 def test_an_empty_list_selects_todays_behavior():
     job = upgraded(3, POLLED)
     spec, _ = parse_job(source_of(job) | {"compatibility": []}, job)

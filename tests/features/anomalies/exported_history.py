@@ -30,6 +30,7 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "status": "success",
         "trigger": "schedule",
         "scheduled_time": at_us,
+        "started_at": at_us,
         "completed_at": at_us,
         "duration_ms": duration_ms,
         "lateness_ms": 1.0,

@@ -48,7 +48,7 @@ def test_three_servers_get_a_node_and_a_worker_that_survive_a_reboot(new_host):
         lines[name] = f"{command} --service --worker --users '*' --node-id {name} {addresses()}"
         output = host.output(lines[name])
         if host is first:
-            command = re.search(r"chronos join node\.\S+", output)[0]
+            command = re.search(r"chronos join node\.\S+ --wait-for-third", output)[0]
             assert f"{command} --service --worker --users '*'\n" in output
         password = (first.root / "var/lib/chronos/admin-password").read_text()
         host.output("chronosctl login --user admin", password)

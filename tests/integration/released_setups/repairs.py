@@ -36,6 +36,7 @@ class RunNowWithAnotherInput(Setup):
         return 404 if request.path == "/broken" else 200, {}, b"{}"
 
     def make_history(self):
+        self.call("PATCH", "jobs/default/mirrored", {"schedule": "@every 2s"})  # for a copy
         self.fire("mirrored")
         self.stop_firing("mirrored")
 
@@ -142,6 +143,7 @@ class ReportOfMissedRuns(Setup):
     """.replace("        ", "")
 
     def make_history(self):
+        self.call("PATCH", "jobs/default/after-never", {"schedule": "@every 2s"})  # for a copy
         self.missed = self.fire("after-never")["id"]
         self.stop_firing("after-never")
 
