@@ -28,6 +28,7 @@ _RUNS = """
 COPY (
     SELECT 'job_' || job AS job_id, 'exe_' || job || day AS id, 'schedule' AS trigger,
         make_timestamp(day * 86400000000 + 7200000000) AS scheduled_time,
+        scheduled_time AS started_at,
         scheduled_time AS completed_at,
         60000.0 * minutes + day AS duration_ms, 5.0 AS lateness_ms, 'success' AS status,
         1 AS attempts, 1 AS job_version, 1 AS fires, '' AS reason, 'default' AS namespace,
