@@ -19,7 +19,7 @@ A share selects the same modules on a fast and on a slow machine. With the main 
 of pytest, the group takes less than a third of the quick suite's CPU time.
 """
 IMPORT_SHARE = 0.0001
-"""What collecting one module costs, as a share of the quick suite. The record leaves that out."""
+"""The cost of collecting one module, as a share of the quick suite. The record omits it."""
 MAIN_PATH_MODULE = re.compile(r"tests/features/\w+/test_api\.py")
 """The quick tests of these modules are main paths without the marker `main_path`."""
 

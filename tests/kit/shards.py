@@ -13,7 +13,7 @@ from tests.kit import cpu_record
 UNRECORDED_S = {"quick": cpu_record.UNRECORDED_MODULE_S, "extended": 10.0}
 """The time that a module without a record counts as, by suite."""
 MODULE_S = 0.2
-"""What every module costs to import and to set up."""
+"""The cost of importing and setting up any module."""
 
 
 def parse_shard(text: str) -> tuple[int, int]:

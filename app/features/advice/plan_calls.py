@@ -50,12 +50,11 @@ def reversal_warning(night: types.PlannedNight) -> str:
     if not (total := night.get("reversed_total")):  # an older node does not report them
         return ""
     listed = len(night["reversed"])
-    return (
+    warning = (
         f"This plan changes the order of {counted(total, 'pair')} of jobs. A job that reads the "
         "results of an earlier one may then get old data."
-        + f" The first {listed:,} are listed."
-        * (listed < total)
     )
+    return f"{warning} The first {listed:,} are listed." if listed < total else warning
 
 
 def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:

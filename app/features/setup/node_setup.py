@@ -188,7 +188,7 @@ def check_other_cluster(config: Config, pattern: str) -> None:
 
 
 def _confirm_other_cluster(config: Config, pattern: str) -> None:
-    """Do as `check_other_cluster`, unless the user answers that they want another cluster."""
+    """Ask before creating a cluster at the address of another, and refuse without a yes."""
     try:
         check_other_cluster(config, pattern)
     except SetupError:
@@ -326,8 +326,8 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
             if any(member.awaits_third for member in membership.members)
             else "warning: a cluster of two nodes needs both. If either stops before a third has "
             "joined, no job runs and no node can join until it is back. To stop this one safely, "
-            f"first run: chronosctl cluster leave {config.cluster.node_id}. A node that joins with "
-            "--wait-for-third is not needed meanwhile"
+            f"first run: chronosctl cluster leave {config.cluster.node_id}. To avoid this risk, "
+            "join a second node with --wait-for-third"
         )
     return config
 
