@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from app.features.regions.sharing import REGION_LOCAL_FIELDS
+from app.features.regions.sharing import REGION_LOCAL_FIELDS, with_written_fields
 from engine.core.errors import NotReady
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
@@ -53,8 +53,8 @@ class PreviousVersionFinder:
             if name not in REGION_LOCAL_FIELDS
         }
         body["enabled"] = fingerprint_is_enabled(replica.mark)
-        if thing.spec.written:  # losing track of which fields a user set is not a lost edit
-            body["written"] = list(thing.spec.written)
+        # Losing track of which fields a user set is not a lost edit.
+        body = with_written_fields(body, thing.spec.written)
         if thing.ping_key:  # the history does not record it
             body["ping"] = thing.ping_key
         if replica.mark & UNREVIEWED_BIT:  # not recorded either, so it always counts as edited

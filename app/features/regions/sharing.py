@@ -34,6 +34,9 @@ REGION_LOCAL_FIELDS: Final = frozenset(
 """The fields of a job document that differ between regions."""
 INTERNAL_FIELDS: Final = ("id", "written", "ping", "authored_by")
 """The fields of a replicated job document that users neither read nor write."""
+_IS_REPEATABLE: Final = "+repeatable"
+"""Stands for `repeatable: true` in `written`. Release 0.1.4 would reject the field, which new jobs
+of the short form have, but it stores any entry of that list."""
 DEFAULT_PLACING: Final = EffectivePlacement()
 """The sharing rule for everything other than jobs."""
 ALL_CLUSTERS: Final = "all_clusters"
@@ -135,8 +138,7 @@ def body_of(resource: ReplicatedDocument) -> Document:
         body = without_upgrade_values(job_document(resource), resource.spec)
         _check_secrets(resource, body)
         body = {name: value for name, value in body.items() if name not in REGION_LOCAL_FIELDS}
-        if resource.spec.written:
-            body["written"] = resource.spec.written
+        body = with_written_fields(body, resource.spec.written)
         if resource.ping_key:  # under the name of a read-only field, which earlier releases ignore
             body["ping"] = resource.ping_key
         if resource.needs_review:  # earlier releases reject the field, and so never run the version
@@ -154,6 +156,14 @@ def body_of(resource: ReplicatedDocument) -> Document:
             del body[name]
     normalized: Document = msgspec.json.decode(msgspec.json.encode(body))
     return normalized
+
+
+def with_written_fields(document: Document, written: tuple[str, ...]) -> Document:
+    """Return a job's document for other regions, with the list of the fields that its user set."""
+    body = {name: value for name, value in document.items() if name != "repeatable"}
+    if document.get("repeatable") and _IS_REPEATABLE not in written:
+        written = (*written, _IS_REPEATABLE)
+    return body | {"written": list(written)} if written else body
 
 
 def _check_secrets(job: Job, document: Document) -> None:
@@ -194,7 +204,10 @@ def calendar_in(body: Document) -> Calendar:
 def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:
     """Split a job that another region sent into its document and its user-set field names."""
     document: dict[str, Any] = {name: value for name, value in body.items() if name != "written"}
-    return document, tuple(body.get("written", ()))
+    written = tuple(body.get("written", ()))
+    if _IS_REPEATABLE in written:
+        document["repeatable"] = True
+    return document, written
 
 
 def matches_key(key: str, body: Document | None) -> bool:

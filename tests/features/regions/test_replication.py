@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from app.features.regions import replication
+from app.features.regions.sharing import body_of
 from engine.guard.access import Access, Grant
 from engine.guard.caller import Caller
 from tests.features.regions.federated import Region, federated, until
@@ -62,6 +63,17 @@ async def test_a_job_has_one_id_and_generation_wherever_it_is_edited(tmp_path: P
 
 
 @pytest.mark.slow
+async def test_repeatable_reaches_other_regions_in_a_form_that_0_1_4_accepts(tmp_path):
+    async with federated(tmp_path) as (eu, us):
+        await eu.write("POST", "jobs", {"name": "a", "schedule": "@daily", "command": "true"})
+        assert (await us.until("jobs/default/a", bool))["repeatable"]
+        local, remote = jobs(eu, us)
+        assert body_of(local) == body_of(remote)
+        assert "repeatable" not in body_of(local)
+        await us.write("PATCH", "jobs/default/a", {"guarantee": "at_most_once"})
+        await eu.until("jobs/default/a", lambda data: "repeatable" not in data)
+
+
 async def test_a_heartbeat_has_one_ping_url_in_all_regions(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         document = {"name": "backup", "schedule": "@daily", "dispatch": {"type": "heartbeat"}}
