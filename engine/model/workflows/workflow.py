@@ -305,4 +305,5 @@ def step_job(workflow: Job, node: str) -> Job | None:
         created_at=workflow.created_at,
         updated_at=workflow.updated_at,
         updated_by=workflow.updated_by,
+        upgraded_version=workflow.upgraded_version,
     )

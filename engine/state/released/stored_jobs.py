@@ -68,14 +68,25 @@ def convert_stored_jobs(state: State) -> None:
     state.has_converted_jobs = True
 
 
+def with_streams_of_0_1_4(job: Job) -> Job:
+    """Return a job that has not been converted yet, with the streams that it will have then."""
+    if not _has_separate_streams_on_0_1_4(job):
+        return job
+    return structs.replace(job, spec=structs.replace(job.spec, separate_streams=True))
+
+
+def _has_separate_streams_on_0_1_4(job: Job) -> bool:
+    """Return whether a job runs a shell command, in a version that release 0.1.4 saved."""
+    return job.upgraded_version != job.version and any(part.runs_shell for part in job.spec.parts)
+
+
 def _converted(job: Job) -> Job:
     spec, marked = job.spec, MARKED_BEHAVIORS[job.upgraded_from]
     behaviors = {behavior for behavior in marked if _MATTERS_FOR[behavior](spec)}
     if _sends_expressions_as_text(spec):
         behaviors.add(Behavior.EXPRESSIONS_ARE_TEXT)
     fields: dict[str, Any] = {"compatibility": tuple(sorted(behaviors))} if behaviors else {}
-    # Release 0.1.4 separated the streams of every version that it saved.
-    if job.upgraded_version != job.version and any(part.runs_shell for part in spec.parts):
+    if _has_separate_streams_on_0_1_4(job):
         fields["separate_streams"] = True
     # It did not record whether the owner asked for this guarantee, or got it from the short form.
     if spec.protocol == COMMAND and spec.guarantee is Guarantee.AT_MOST_ONCE:
