@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, Annotated, Final, NoReturn, TypeVar
@@ -27,6 +28,8 @@ NOT_REACHABLE: Final = 3
 WOULD_CHANGE: Final = 5
 TIMED_OUT: Final = 6
 """Like `WOULD_CHANGE`, this code is used only with `--detailed-exit-codes`."""
+
+INTERRUPT_WAIT_S: Final = 10
 
 Url = Annotated[
     str | None,
@@ -238,6 +241,16 @@ def refuse(text: str, code: int = REFUSED) -> NoReturn:
     """Print an error message and exit with the given code."""
     print_notice(text)
     raise typer.Exit(code)
+
+
+def allow_interrupt(notice: str) -> None:
+    """Show a notice at a terminal, and wait long enough for its reader to press Ctrl+C.
+
+    Unlike a question, this cannot block a script that was started from that terminal.
+    """
+    if sys.stderr.isatty():
+        print_notice(f"{notice}\ncontinuing in {INTERRUPT_WAIT_S} seconds; press Ctrl+C to stop")
+        time.sleep(INTERRUPT_WAIT_S)
 
 
 def confirm(question: str, *, yes: bool) -> None:

@@ -42,16 +42,6 @@ def machine_name() -> str:
     return re.sub(r"[^A-Za-z0-9._-]+", "-", os.uname().nodename).strip("-.") or "worker"
 
 
-def can_prompt() -> bool:
-    """Return whether a question would reach a terminal, and its answer could be read from there."""
-    if not (sys.stdin and sys.stdin.isatty() and sys.stderr.isatty()):
-        return False
-    try:
-        return os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()  # reading stops a background job
-    except OSError:
-        return False
-
-
 def timezone_variable() -> str:
     """Return the time zone that the variable `TZ` names, or ""."""
     name = os.environ.get("TZ", "").removeprefix(":").rpartition("/zoneinfo/")[2]

@@ -12,7 +12,7 @@ from app.cli.output import write
 from app.cli.session import connected, print_notice
 from app.cli.sso import log_in
 from app.client.errors import ApiError
-from app.config.environment import can_prompt, has_browser
+from app.config.environment import has_browser
 
 
 def login(
@@ -60,13 +60,9 @@ def login(
     urls = ",".join(client.nodes)
     save_session(urls, session)
     write(f"{session['user']} is logged in at {urls} until {session['expires_at']}")
-    is_other_node = bool(url) and urls != usual.rstrip("/")
-    if is_other_node and not (as_default or context.meta["has_chosen_url"]) and can_prompt():
-        question = f"Use {urls} for every command from now on, in scripts as well?"
-        as_default = typer.confirm(question, default=True, err=True)
     if as_default:
         save_default_url(urls)
-    elif is_other_node:
+    elif url and urls != usual.rstrip("/"):
         write(f"to use this node in other commands, set CHRONOS_URL={urls}")
         print_notice("or log in with --default to use it for every command, including in scripts")
 

@@ -9,9 +9,8 @@ import typer
 
 from app.cli.options import RunsInNamespace, Yes
 from app.cli.output import Output, OutputOption, show
-from app.cli.session import confirm, connected
+from app.cli.session import allow_interrupt, connected
 from app.client.errors import ApiError
-from app.config.environment import can_prompt
 from engine.core.english import counted
 
 app = typer.Typer(help="Free disk space, and delete imported history.", no_args_is_help=True)
@@ -38,11 +37,12 @@ def delete_import(
 ) -> None:
     """Delete the runs that were imported under a label. This cannot be undone."""
     with connected(context) as client:
-        if not namespace and can_prompt():
+        if not (namespace or yes):
             with suppress(ApiError):  # an older node rejects `dry_run`, and other errors recur
                 counts = client.retention.delete_import(label, dry_run=True).get("namespaces", {})
                 listed = ", ".join(f"{counted(n, 'run')} in {name}" for name, n in counts.items())
-                confirm(f"Without -n, this deletes {listed}. Continue?", yes=yes or len(counts) < 2)
+                if len(counts) > 1:
+                    allow_interrupt(f"without -n, this deletes {listed}")
         data = client.retention.delete_import(label, namespace=namespace)
     line = f"{counted(data['deleted'], 'run')} deleted"
     if data["remaining"]:

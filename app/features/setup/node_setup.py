@@ -16,10 +16,11 @@ from typing import Any, Final
 import msgspec
 import typer
 
+from app.cli.session import allow_interrupt
 from app.client.connection import authority_file, save_authority
 from app.config import generated
 from app.config.certificates import create_ca, renew_certificate
-from app.config.environment import can_prompt, machine_name, user_config_dir
+from app.config.environment import machine_name, user_config_dir
 from app.config.generated import (
     CERTIFICATE_KEYS,
     COMMAND_MODES,
@@ -142,8 +143,11 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         )
     if config.auth.type == "none":
         raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
-    if not data_dir.is_absolute() and can_prompt():  # the user may be in the wrong directory
-        _confirm_other_cluster(config, f"*/{data_dir}")
+    if not data_dir.is_absolute():
+        try:
+            check_other_cluster(config, f"*/{data_dir}")
+        except SetupError as error:  # the user may be in the wrong directory, or want a new cluster
+            allow_interrupt(str(error))
     check_ports(config)
     saved_ca, other_ca = authority_file(f"https://{config.server.http.address}"), ""
     if saved_ca.exists() and not (data_dir / "raft").exists():
@@ -185,19 +189,6 @@ def check_other_cluster(config: Config, pattern: str) -> None:
             f"the node at {config.server.http.address} already has a data directory; start it with "
             f"--data-dir {other}, or create an empty cluster with --data-dir {data_dir.absolute()}"
         )
-
-
-def _confirm_other_cluster(config: Config, pattern: str) -> None:
-    """Ask before creating a cluster at the address of another, and refuse without a yes."""
-    try:
-        check_other_cluster(config, pattern)
-    except SetupError:
-        question = (
-            f"A cluster in another directory has used {config.server.http.address}. "
-            f"Create an empty one in {config.cluster.data_dir.absolute()}?"
-        )
-        if not typer.confirm(question, err=True):
-            raise
 
 
 def _node_record(config: Config) -> Path:

@@ -5,6 +5,7 @@ import os
 import shlex
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 import typer
@@ -14,7 +15,7 @@ from typer.testing import CliRunner
 from app.cli import logins
 from app.cli.guidance import GUIDANCE
 from app.cli.main import COMPLETION_VARIABLE, app, main
-from app.cli.session import store_client_options
+from app.cli.session import allow_interrupt, store_client_options
 from app.config.environment import DEFAULT_NODE_URL
 from tests.kit.cluster import ROOT, free_ports
 
@@ -100,6 +101,15 @@ def test_names_and_kinds_are_completed(served, run, monkeypatch, capsys):
         with pytest.raises(SystemExit):
             main()
         assert "".join(capsys.readouterr()).split() == expected.split(), line
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_only_a_terminal_gets_time_to_interrupt(monkeypatch, capsys, is_terminal):
+    waits = []
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: is_terminal)
+    monkeypatch.setattr("app.cli.session.time", SimpleNamespace(sleep=waits.append))
+    allow_interrupt("this deletes 3 runs")
+    assert bool(waits) == ("this deletes 3 runs" in capsys.readouterr().err) == is_terminal
 
 
 def test_the_last_login_redirects_no_command_even_at_a_terminal(tmp_path, monkeypatch):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 
 import httpx
 import pytest
@@ -103,9 +104,8 @@ def test_a_team_undoes_only_its_own_import(teams, monkeypatch):
     teams.call("ann", "DELETE retention/imports/old?namespace=zebra", 403)
     assert "1 run deleted" in teams.run("ann", "cluster history delete-import old")
     assert (imported("shop"), imported("zebra")) == (1, 0)
-    monkeypatch.setattr(history_cli, "can_prompt", lambda: True)
-    teams.run("root", "cluster history delete-import old", "n\n", code=1)
-    assert "1 run in shop, 1 run in zebra" in teams.notices
+    monkeypatch.setattr(history_cli, "allow_interrupt", sys.exit)
+    teams.run("root", "cluster history delete-import old", code=1)
     assert teams.call("root", "DELETE retention/imports/old")["deleted"] == 2
     assert "shop, zebra" in teams.warnings
 

@@ -7,6 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from app.cli.serve import app
+from app.cli.session import refuse
 from tests.kit.cluster import free_ports
 from tests.kit.servers.systemctl import systemd_host
 
@@ -63,8 +64,7 @@ def test_init_from_another_directory(host, init, refusal, monkeypatch):
     authority = saved.read_text()
     os.chdir("var")
     with monkeypatch.context() as patch:
-        patch.setattr("app.features.setup.node_setup.can_prompt", lambda: True)
-        patch.setattr("typer.confirm", lambda *_, **__: False)
+        patch.setattr("app.features.setup.node_setup.allow_interrupt", refuse)
         for flag in ("--no-start", "--service"):
             assert f"--data-dir {host.root}/data/var/chronos-1" in refusal(flag)
 
