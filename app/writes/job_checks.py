@@ -63,6 +63,7 @@ def surprising_fields(
     document: Mapping[str, Any], spec: JobSpec, stored: Job | None
 ) -> Iterator[Problem]:
     """Yield a warning for each field that is ignored, or whose absence may surprise the user."""
+    yield from _fields_without_effect(document, spec)
     if stored is None:
         if spec.protocol == "command" and {"timeout", "command"}.isdisjoint(document):
             reason = f"the command is stopped after {format_duration(spec.timeout_us)}"
@@ -80,6 +81,18 @@ def surprising_fields(
     for name in ("as_cron", "mail_output"):
         if getattr(stored.spec, name) and not getattr(spec, name) and name not in document:
             yield Problem(name, f"the job loses {name}", "add that field to keep it")
+
+
+def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterator[Problem]:
+    if document.get("repeatable") and not spec.repeatable:
+        reason = "repeatable is ignored, because only an at_most_once job needs force to repeat"
+        yield Problem("repeatable", reason, "remove it")
+    if spec.separate_streams and not any(part.runs_shell for part in spec.parts):
+        reason = "separate_streams has an effect only on shell commands"
+        yield Problem("separate_streams", reason, "remove it")
+    if spec.keep_log and not any(part.hides_output for part in spec.parts):
+        reason = "keep_log has an effect only with output: 0, because other logs are always stored"
+        yield Problem("keep_log", reason, "remove it")
 
 
 def repository_of(view: View, job: Job) -> Resource | None:

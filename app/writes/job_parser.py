@@ -43,12 +43,15 @@ class JobParser:
         if spec.schedule_seed and not self._level.rules.knows_machines:
             warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
             spec = structs.replace(spec, schedule_seed="")
-        if spec.repeatable and not self._level.rules.has_repeatable_jobs:
-            spec = structs.replace(spec, repeatable=False)  # the short form must still be accepted
         if spec.as_cron or spec.mail_output:
             self.warn_about_machine(spec)
         for problem in surprising_fields(document, spec, stored):
             warn(spec, problem)
+        if spec.repeatable and not self._level.rules.has_repeatable_jobs:
+            spec = structs.replace(spec, repeatable=False)  # the short form must still be accepted
+            if document.get("repeatable"):
+                reason = "repeatable is ignored while a node runs release 0.1.4 or earlier"
+                warn(spec, Problem("repeatable", reason, "upgrade all nodes, and set it again"))
         if spec.has_expressions:
             check_upstream_names(spec)
         if spec.inputs or spec.is_workflow:

@@ -418,7 +418,12 @@ class JobSpec(Value, frozen=True, kw_only=True):
     @property
     def stores_log(self) -> bool:
         """Whether the job's output is stored. With `output: 0`, it may hold personal data."""
-        return self.keep_log or self.target is None or self.target.options.get("output") != 0
+        return self.keep_log or not self.hides_output
+
+    @property
+    def hides_output(self) -> bool:
+        """Whether the job's target has `output: 0`."""
+        return self.target is not None and self.target.options.get("output") == 0
 
     @property
     def has_remote_work(self) -> bool:
