@@ -26,7 +26,11 @@ from engine.guard.caller import Caller
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import Defaults
-from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
+from engine.model.jobs.explicit_fields import (
+    explicit_field_markers,
+    toggles_retry_policy,
+    without_defaulted_fields,
+)
 from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
@@ -380,7 +384,8 @@ class Jobs:
         """Return a job spec that records which fields the user explicitly set to their defaults."""
         if not self._level.rules.records_written_fields:
             return spec
-        written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
+        stated = without_defaulted_fields(document, spec, self.defaults)
+        written = explicit_field_markers(stated, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
         if job is None or written == job.spec.written:
             return changed

@@ -216,6 +216,10 @@ class JobDocument(ResponseModel):
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[Annotated[list[Behavior], Field(default=[])]]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default value.
+    `config export` writes this list where stating a default would change what the job does.
+    """
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[

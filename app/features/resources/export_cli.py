@@ -133,19 +133,7 @@ def _jobs(
     for job in jobs:
         if depends_on_job_id(job["schedule"]):
             (job["compact"] if compact else job).setdefault("schedule_seed", job["id"])
-        for name in _fields_that_differ_when_written(job):
-            if name not in job["compact"]:
-                del job[name]
     return jobs
-
-
-def _fields_that_differ_when_written(job: Document) -> tuple[str, ...]:
-    """Return the fields of a job whose default has another effect if a document states it."""
-    if job.get("webhook"):  # a stated policy also retries responses such as 404
-        return ("retry_policy",)
-    if job["dispatch"].get("kubernetes", {}).get("cronjob"):  # they replace the CronJob's own
-        return "retry_policy", "timeout"
-    return ()
 
 
 def _has_compact_form(client: ApiClient) -> bool:

@@ -3224,6 +3224,11 @@ class EditedJob(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4697,6 +4702,11 @@ class Job(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4871,6 +4881,11 @@ class JobDocument(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4947,6 +4962,7 @@ class JobDocumentPatch(TypedDict):
         ]
         | None
     ]
+    defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -5073,6 +5089,11 @@ class JobOptions(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -5675,6 +5696,11 @@ class ListedJob(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12212,6 +12238,11 @@ class Workflow(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12384,6 +12415,11 @@ class WorkflowDocument(TypedDict):
         ]
     ]
     """The behaviors of earlier releases that the job relies on. An upgrade writes this list."""
+    defaulted: NotRequired[list[str]]
+    """Which of `retry_policy` and `timeout` count as omitted while they have their default
+    value. `config export` writes this list where stating a default would change what the job
+    does.
+    """
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -12478,6 +12514,7 @@ class WorkflowDocumentPatch(TypedDict):
         ]
         | None
     ]
+    defaulted: NotRequired[list[str] | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]

@@ -68,6 +68,8 @@ MULTIPLIER_MAX = 10.0
 RECIPIENTS = re.compile(r"[\w.+%=/'@ ,-]{1,1000}", re.ASCII)
 
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
+DEFAULTABLE = ("retry_policy", "timeout")
+"""The fields whose default value has another effect on some jobs if their document states it."""
 _READ_ONLY_EXTRA = (
     "last_status",
     "health",
@@ -197,10 +199,18 @@ def parse_job(
     if spec.pause_after_failures and spec.runs_elsewhere:
         reason = "a pause cannot stop a job that runs elsewhere"
         reader.add_problem("pause_after_failures", reason, "remove it")
+    _check_defaulted(reader)
     enabled = reader.flag("enabled", stored.enabled if stored else False)
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
     InvalidDocument.raise_if_any(problems)
     return spec, enabled
+
+
+def _check_defaulted(reader: Reader) -> None:
+    names = reader.take("defaulted") or []
+    if not isinstance(names, list) or any(name not in DEFAULTABLE for name in names):
+        hint = f"list only {' and '.join(DEFAULTABLE)}, or remove the field"
+        reader.add_problem("defaulted", f"{shown(names)} is not a list of such fields", hint)
 
 
 def _metrics_document(spec: JobSpec) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
-from engine.model.jobs.document import job_document
+from engine.model.jobs.document import DEFAULTABLE, Defaults, job_document
 from engine.model.jobs.job import (
     NO_RETRY_POLICY,
     READ_BACK_FIELD,
@@ -146,6 +146,27 @@ def explicit_field_markers(
     if lacks_policy and spec.calls_a_url:
         markers.append(NO_RETRY_POLICY)
     return tuple(markers)
+
+
+def defaulted_fields(spec: JobSpec) -> list[str]:
+    """Return the fields that a job's export shows, but that must not count as set in a copy."""
+    if spec.calls_a_url:  # a stated policy also retries responses such as 404
+        return [_POLICY] if NO_RETRY_POLICY in spec.written else []
+    if spec.target and spec.target.options.get("cronjob"):  # stated values replace the CronJob's
+        return [name for name in DEFAULTABLE if not is_explicit(spec, name)]
+    return []
+
+
+def without_defaulted_fields(
+    document: Mapping[str, Any], spec: JobSpec, defaults: Defaults
+) -> Mapping[str, Any]:
+    """Return a valid document without the fields in its `defaulted` that still have the default."""
+    has_default = {
+        _POLICY: spec.retry_policy == defaults.retry_policy,
+        "timeout": spec.timeout_us == defaults.timeout_us,
+    }
+    unstated = [name for name in document.get("defaulted") or () if has_default[name]]
+    return {name: value for name, value in document.items() if name not in unstated}
 
 
 def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> bool:

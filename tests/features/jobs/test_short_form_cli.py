@@ -127,6 +127,35 @@ def test_a_full_document_says_that_its_command_is_disabled(run):
     assert "the job is disabled" in run("apply", "-f", "-", stdin=full).stderr
 
 
+@pytest.mark.parametrize(
+    ("field", "useful_with"),
+    [
+        ("repeatable", {"command": "true"}),
+        ("separate_streams", {"command": "true"}),
+        ("keep_log", {"command": {"run": "true", "output": 0}}),
+    ],
+)
+def test_a_field_without_an_effect_gets_a_warning(run, field, useful_with):
+    for name, target in (("ignored", {"url": "http://127.0.0.1:1/"}), ("useful", useful_with)):
+        document = {"name": name, "schedule": "@daily", field: True, **target}
+        applied = run("apply", "-f", "-", stdin=json.dumps(document))
+        assert (applied.exit_code, field in applied.stderr) == (0, name == "ignored")
+
+
+def test_an_export_shows_a_default_retry_policy_without_stating_it(run):
+    ok(run, "job", "add", "a", "-s", "@daily", "--url", "http://127.0.0.1:1/")
+    (exported,) = read(run, "config", "export")
+    assert exported["retry_policy"]["max_attempts"] == 3
+    assert "unchanged" in ok(run, "apply", "-f", "-", stdin=json.dumps(exported))
+    edited = exported | {"name": "edited", "retry_policy": {"max_attempts": 5}}
+    ok(run, "apply", "-f", "-", stdin=json.dumps([exported | {"name": "copy"}, edited]))
+    assert "retry_policy" not in read(run, "job", "get", "copy", "--compact")
+    defaulted = {job["name"]: job.get("defaulted") for job in read(run, "config", "export")}
+    assert defaulted == {"a": ["retry_policy"], "copy": ["retry_policy"], "edited": None}
+    refused = run("apply", "-f", "-", stdin=json.dumps(exported | {"defaulted": ["tags"]}))
+    assert "list only retry_policy and timeout" in refused.output
+
+
 def test_a_short_document_says_that_it_leaves_a_job_disabled(run):
     short = "name: x\nschedule: '@daily'\nurl: http://127.0.0.1:1/\ntimeout: 5m\n"
     ok(run, "apply", "-f", "-", stdin=f"{short}enabled: false")
