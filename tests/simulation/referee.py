@@ -22,6 +22,7 @@ from engine.dispatch.dispatcher import Request
 from engine.history.storage.rows import empty_rows, project
 from engine.model.calendar import Calendar
 from engine.model.jobs.job import Concurrency, Guarantee, Job, MissedRunPolicy
+from engine.model.jobs.upgrade_fields import spec_without_upgrade_values
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.backfill import BackfillState
 from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Status, Trigger
@@ -621,12 +622,17 @@ class Referee:
                 )
         view = nodes[0].replica.view
         ensure({run.id for run in view.open_executions()} == set(self.runs), "other runs are open")
-        # No event announces that an upgrade has marked the jobs of the earlier release.
         stored, expected = (
-            {job.id: replace(job, upgraded_from=None, upgraded_version=0) for job in jobs}
+            {job.id: _without_upgrade(job) for job in jobs}
             for jobs in (view.jobs(), self.jobs.values())
         )
         ensure(stored == expected, "the state has other jobs")
+
+
+def _without_upgrade(job: Job) -> Job:
+    """Return a job without what an upgrade wrote into it, which no event announces."""
+    spec = spec_without_upgrade_values(job.spec)
+    return replace(job, spec=spec, upgraded_from=None, upgraded_version=0)
 
 
 def _of_schedule(execution: Execution) -> bool:
