@@ -39,6 +39,11 @@ class RunNowWithAnotherInput(Setup):
         self.call("PATCH", "jobs/default/mirrored", {"schedule": "@every 2s"})  # for a copy
         self.fire("mirrored")
         self.stop_firing("mirrored")
+        self.wait_for(self.is_idle)  # on a busy machine, more runs have queued up
+
+    def is_idle(self):
+        runs = self.call("GET", "jobs/default/mirrored/executions")["executions"]
+        return all(run["completed_at"] for run in runs)
 
     def use(self):
         assert self.call("GET", "jobs/default/mirrored")["health"] == "failing"
