@@ -42,3 +42,22 @@ class OrderAfterAnEdit(Setup):
         if "stderr" in self.request("GET", f"executions/{run['id']}/logs").text:
             return "two streams"
         return run["response"]
+
+
+class StoredLogs(Setup):
+    """A short and a long log are read after the upgrade."""
+
+    since = "0.1.4"
+    documents = """
+{name: count-few, schedule: "@yearly", command: {run: seq 100, output: 10}}
+---
+{name: count-many, schedule: "@yearly", command: {run: seq 300000, output: 10}}
+"""
+
+    def make_history(self):
+        self.runs = {100: self.run("count-few"), 300_000: self.run("count-many")}
+
+    def use(self):
+        for count, run in self.runs.items():
+            text = self.request("GET", f"executions/{run['id']}/logs/download").text
+            assert text == "".join(f"{number}\n" for number in range(1, count + 1))
