@@ -69,7 +69,7 @@ def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
             help="It needs no slot, and follows Missed runs while its worker is away.",
         ),
         "repeatable": st.checkbox(
-            "A repair of all its work may repeat it",
+            "A repair may repeat it after a timeout or a success",
             **_field_for_target(
                 draft, "repeatable", bool(draft.base.get("repeatable")), defaults.get("repeatable")
             ),

@@ -29,11 +29,15 @@ def at(time):
 
 
 class Pipeline:
-    """`done` and `failing` have requests as `JOB/DAY`. Those in `slow` get no response yet."""
+    """`done` and `failing` have requests as `JOB/DAY`. Those in `slow` get no response yet.
+
+    `unanswered` maps requests to the outcome with which their attempt ends instead.
+    """
 
     def __init__(self, door, client):
         self.door, self.client, self.view = door, client, door.store.view
         self.done, self.failing, self.slow = [], set(), set()
+        self.unanswered = {}
         self._leads_since = 0
         self._events = 0
         door.store.subscribe(self._count_events)
@@ -138,6 +142,15 @@ class Pipeline:
                 yield RecordExecutions(results=(self._respond(run, request, now),))
 
     def _respond(self, run, request, now):
+        if outcome := self.unanswered.get(request):
+            times = {"started_us": now, "finished_us": now}
+            return AttemptResult(
+                execution_id=run.id,
+                attempt=run.attempt,
+                outcome=outcome,
+                is_ambiguous=True,
+                **times,
+            )
         fails = request in self.failing
         self.done += [] if fails else [request]
         return AttemptResult(

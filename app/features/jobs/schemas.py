@@ -180,8 +180,8 @@ class JobDocument(ResponseModel):
     reports that the target has not seen it.
     """
     repeatable: NotRequired[Annotated[bool, Field(default=False)]]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a repair
+    with `which: all`. It is true for the short form with `command`, unless that sets `guarantee`.
     """
     missed_run_policy: NotRequired[
         Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]

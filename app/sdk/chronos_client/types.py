@@ -3174,8 +3174,9 @@ class EditedJob(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -4652,8 +4653,9 @@ class Job(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -4831,8 +4833,9 @@ class JobDocument(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -5041,8 +5044,9 @@ class JobOptions(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -5646,8 +5650,9 @@ class ListedJob(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -12188,8 +12193,9 @@ class Workflow(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""
@@ -12365,8 +12371,9 @@ class WorkflowDocument(TypedDict):
     `webhook.status_url` reports that the target has not seen it.
     """
     repeatable: NotRequired[bool]
-    """Whether a repair with `which: all` repeats this `at_most_once` job without `force`. It is
-    true for the short form with `command`, unless that sets `guarantee`.
+    """Whether this `at_most_once` job needs no `force` for the repair of a timeout, or for a
+    repair with `which: all`. It is true for the short form with `command`, unless that sets
+    `guarantee`.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     """Whether to run none, the latest or all of the missed fire times."""

@@ -254,7 +254,8 @@ class JobSpec(Value, frozen=True, kw_only=True):
         metrics: the metrics to take from each response, ordered by name.
         as_cron: whether the command belongs to its machine; see `engine.state.machines`.
         mail_output: the recipients of what a run prints, or True for the job's alert channels.
-        repeatable: whether a repair of all work may repeat an `at_most_once` job without `force`.
+        repeatable: whether an `at_most_once` job needs no `force` for the repair of a timeout, or
+            for a repair of all work.
         schedule_seed: replaces the job's ID in deriving fire times, so that an export keeps them.
         separate_streams: whether a shell command's log tells standard error from standard output,
             which loses their exact order.

@@ -1,10 +1,11 @@
-"""A repair of all work repeats a command unless its owner asked for `at_most_once`."""
+"""A repair repeats a command unless its owner asked for `at_most_once`."""
 
 import pytest
 
 from engine.model.jobs.compact_form import compact_document
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.job import unsaved_job
+from engine.model.runs.execution import AttemptOutcome
 from engine.state.features import level_needed_by
 
 ALL = {"since": "2027-03-11", "which": "all", "downstream": True}
@@ -32,6 +33,26 @@ async def test_a_job_is_left_out_if_the_work_before_it_is(pipeline):
     assert [work["code"] for work in repair["left_out"]] == ["needs_force", "blocked"]
     await pipeline.repair("extract", **ALL, force=True)
     assert pipeline.done == ["extract/11", "load/11", "report/11"]
+
+
+@pytest.mark.parametrize(
+    ("outcome", "repeatable", "done"),
+    [
+        (AttemptOutcome.TIMEOUT, True, ["extract/11"]),
+        (AttemptOutcome.TIMEOUT, False, []),
+        (AttemptOutcome.FAILED, True, []),
+    ],
+)
+async def test_a_plain_repair_repeats_a_timeout_but_no_other_unknown_run(
+    pipeline, outcome, repeatable, done
+):
+    await pipeline.add("extract", "0 2 * * *", guarantee="at_most_once", repeatable=repeatable)
+    pipeline.unanswered["extract/11"] = outcome
+    pipeline.run_until("11 09:00")
+    pipeline.unanswered.clear()
+    repair = await pipeline.repair("extract", since="2027-03-11")
+    assert pipeline.done == done
+    assert [work["code"] for work in repair["left_out"]] == ([] if done else ["needs_force"])
 
 
 async def test_a_backfill_of_all_fire_times_repeats_them(pipeline):
