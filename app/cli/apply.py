@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final, cast
 
 import typer
 
-from app.cli.documents import FileDocument, reject_duplicate_jobs
-from app.cli.older_nodes import apply_singly
+from app.cli.documents import FileDocument, is_job, reject_duplicate_jobs
+from app.cli.older_nodes import apply_singly, without_rejected_fields
 from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice, print_warning
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
@@ -28,11 +29,6 @@ _PAGE: Final = 1_000
 _DOCUMENT_INDEX: Final = re.compile(r"documents\[(\d+)\](\.?)")
 
 
-def is_job(document: Mapping[str, Any]) -> bool:
-    """Return whether a document, or the result of applying it, is that of a job or workflow."""
-    return document.get("kind", "job") in ("job", "workflow")
-
-
 def apply_all(
     client: ApiClient,
     entries: Sequence[FileDocument],
@@ -48,10 +44,14 @@ def apply_all(
         ApiError: a document is invalid, and nothing was written. Or the cluster refused a write,
             and a notice says how far the command got.
     """
-    results: dict[int, types.AppliedDocument] = {}
-    for batch in _batches(entries, "checked"):
-        checked = _check(client, [entries[index] for index in batch], results.values(), detail)
-        results |= zip(batch, checked, strict=True)
+    try:
+        results = _check_all(client, entries, detail)
+    except ApiError as error:
+        entries, removed = without_rejected_fields(entries, error)
+        results = _check_all(client, entries, detail)
+        print_warning(
+            f"the node's release lacks these fields, which are left out: {', '.join(removed)}"
+        )
     _check_references(entries, results, dry_run=dry_run)
     changed = [
         index
@@ -76,6 +76,17 @@ def exit_if_changed(
     """End a diff or a dry run that found changes, with the command's `usual` exit code."""
     if any(result["result"] != "unchanged" for result in results):
         raise typer.Exit(exit_code(context, WOULD_CHANGE, usual))
+
+
+def _check_all(
+    client: ApiClient, entries: Sequence[FileDocument], detail: bool
+) -> dict[int, types.AppliedDocument]:
+    """Validate all documents, and return their results by index, in the order of writing."""
+    results: dict[int, types.AppliedDocument] = {}
+    for batch in _batches(entries, "checked"):
+        checked = _check(client, [entries[index] for index in batch], results.values(), detail)
+        results |= zip(batch, checked, strict=True)
+    return results
 
 
 def _check(
@@ -218,9 +229,11 @@ def preview_jobs(client: ApiClient, entries: Sequence[FileDocument]) -> Iterator
         try:
             yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
         except ApiError as error:
-            yield from apply_singly(
-                client, [entries[index] for index in batch], error, dry_run=True
-            )
+            refused = [entries[index] for index in batch]
+            if error.status == HTTPStatus.BAD_REQUEST:
+                yield from preview_jobs(client, without_rejected_fields(refused, error)[0])
+            else:
+                yield from apply_singly(client, refused, error, dry_run=True)
 
 
 def check_new(client: ApiClient, entries: Sequence[FileDocument]) -> list[Mapping[str, Any]]:

@@ -24,6 +24,11 @@ class FileDocument(NamedTuple):
     location: str
 
 
+def is_job(document: Mapping[str, Any]) -> bool:
+    """Return whether a document, or the result of applying it, is that of a job or workflow."""
+    return document.get("kind", "job") in ("job", "workflow")
+
+
 def read_files(
     paths: Iterable[Path], namespace: str | None = None, kind: str = ""
 ) -> list[FileDocument]:

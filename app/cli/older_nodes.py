@@ -1,15 +1,41 @@
-"""Applies jobs and calendars one by one, for nodes of releases that cannot apply them together."""
+"""Applies documents to nodes of earlier releases, which lack some routes and fields."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Any, Final
 
-from app.cli.documents import FileDocument, reference
+from app.cli.documents import FileDocument, is_job, reference
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 
 _NO_ROUTE: Final = (404, 405)
+_OPTIONAL_JOB_FIELDS: Final = ("defaulted", "keep_log", "repeatable", "separate_streams")
+"""The fields that release 0.1.4 rejects. Without them, a job runs as it always did there."""
+
+
+def without_rejected_fields(
+    entries: Sequence[FileDocument], error: ApiError
+) -> tuple[list[FileDocument], list[str]]:
+    """Return the documents without the job fields that a node is too old for, and those fields.
+
+    Raises:
+        ApiError: `error`, unless it shows that the node does not know one of these fields.
+    """
+    unknown = [
+        detail["field"]
+        for detail in error.details
+        if detail.get("reason") == "is not a known field"
+    ]
+    accepted, removed = [], set[str]()
+    for entry in entries:
+        fields = entry.document.keys() & (_OPTIONAL_JOB_FIELDS if is_job(entry.document) else ())
+        kept = {name: value for name, value in entry.document.items() if name not in fields}
+        accepted.append(entry._replace(document=kept))
+        removed |= fields
+    if not any(field.endswith((*removed,)) for field in unknown):
+        raise error
+    return accepted, sorted(removed)
 
 
 def apply_singly(

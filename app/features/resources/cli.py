@@ -14,10 +14,10 @@ from typing import Annotated, Any, Final
 import typer
 from pydantic import TypeAdapter
 
-from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed, is_job
+from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed
 from app.cli.conventions import qualified
 from app.cli.differences import difference
-from app.cli.documents import FileDocument, read_files, reference
+from app.cli.documents import FileDocument, is_job, read_files, reference
 from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.listing import InNamespace, Limit, ListFormat, Listing
 from app.cli.options import DocumentNamespace, DryRun, Yes
