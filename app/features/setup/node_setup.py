@@ -147,7 +147,7 @@ def init_node(options: NodeOptions, default_name: str | None = None) -> Config:
         try:
             check_other_cluster(config, f"*/{data_dir}")
         except SetupError as error:  # the user may be in the wrong directory, or want a new cluster
-            allow_interrupt(str(error))
+            allow_interrupt(f"{error}\nthis command creates that empty cluster")
     check_ports(config)
     saved_ca, other_ca = authority_file(f"https://{config.server.http.address}"), ""
     if saved_ca.exists() and not (data_dir / "raft").exists():
