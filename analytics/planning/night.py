@@ -71,7 +71,8 @@ class Replay(Struct, frozen=True, kw_only=True):
 
     Attributes:
         peaks: for each machine, its peak in each night.
-        ends: for each night, when the last run ended that may move.
+        ends: for each night, when the last job ended that may move. Of several runs on one day,
+            only that nearest to the busiest time counts.
         deadlines: for each deadline, the share of nights in which it was met.
         runs: the runs of each night of the latest week.
     """

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from heapq import heapify, heappop, heappush
 from itertools import accumulate
+from statistics import mode
 from typing import Final
 
 from analytics.planning.night import Night, NightJob, Replay, ReplayedRun
@@ -22,7 +23,7 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
     runs: list[list[ReplayedRun]] = [[] for _ in range(NIGHTS)]
     peaks = {job.machine: [0.0] * NIGHTS for job in night.jobs if job.machine}
     met: dict[str, dict[int, bool]] = defaultdict(dict)
-    ends = [0.0] * NIGHTS
+    ends, nightly = [0.0] * NIGHTS, _nightly_runs(night)
     for week in range(WEEKS):
         spans: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         for job, run, start, end in _simulate(night, delays, week):
@@ -31,7 +32,7 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
             load = job.demands[sample_index(job, run, week) % len(job.demands)]
             spans[job.machine].append((start, end, load))
             runs[index].append(ReplayedRun(job.name, start, end, load))
-            if job.delays:
+            if (job.name, run) in nightly:
                 ends[index] = max(ends[index], end - day * DAY)
             for name, times in job.deadlines.items():
                 met[name][index] = met[name].get(index, True) and end <= times[run]
@@ -41,6 +42,22 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
                 nights[index] = max(nights[index], load)
     deadlines = {name: sum(nights.values()) / len(nights) for name, nights in met.items()}
     return Replay(peaks=peaks, ends=ends, deadlines=deadlines, runs=runs[:7])
+
+
+def _nightly_runs(night: Night) -> set[tuple[str, int]]:
+    """Return one run for each day of each job that may move: that nearest to the busiest time."""
+    movable = [job for job in night.jobs if job.delays and job.fires]
+    if not movable:
+        return set()
+    # Each job counts once for a time of day, and the earliest of the most common times wins.
+    busiest = mode(sorted(at for job in movable for at in {fire % DAY for fire in job.fires}))
+    nearest: dict[tuple[str, int], int] = {}
+    for job in movable:
+        farthest_first = sorted(
+            enumerate(job.fires), key=lambda pair: -abs(pair[1] % DAY - busiest)
+        )
+        nearest |= {(job.name, fire // DAY): run for run, fire in farthest_first}
+    return {(name, run) for (name, _), run in nearest.items()}
 
 
 def loads_of(spans: Iterable[tuple[float, float, float]]) -> dict[float, float]:

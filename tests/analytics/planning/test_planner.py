@@ -89,6 +89,13 @@ def test_the_night_ends_earliest_below_a_given_peak():
     assert (max(result.after.peaks["db"]), max(result.after.ends)) == (2, 180)
 
 
+@pytest.mark.parametrize("times", [(120, 840), (10, 120)])
+def test_the_night_ends_with_the_run_of_a_job_that_is_nearest_to_the_others(times):
+    fires = [at + day * DAY for day in range(7) for at in times]
+    result = plan([*alike(3), nightly("twice", [30], [0], fires=fires, starts=fires)], peak=2)
+    assert (max(result.before.ends), max(result.after.ends)) == (150, 150)
+
+
 def test_conflicting_constraints_are_named():
     (conflict,) = plan(alike(7, deadlines=done_by(30)), peak=2).conflicts
     assert conflict.startswith("No plan keeps db at or below 2")
