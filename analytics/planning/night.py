@@ -26,6 +26,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
             `durations` and `demands` have one value for each run.
         is_ordered: whether it keeps its place before and after the other such jobs.
         has_runs: whether its durations were measured.
+        clock_shifts: how much later daylight saving makes it fire, in each week of the next year.
     """
 
     name: str
@@ -41,6 +42,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
     is_observed: bool = False
     is_ordered: bool = True
     has_runs: bool = True
+    clock_shifts: tuple[int, ...] = ()
 
 
 class Night(Struct, frozen=True, kw_only=True):

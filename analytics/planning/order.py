@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from math import inf
-from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
@@ -20,7 +20,7 @@ from analytics.planning.problem import SLOTS, TOLERANCE, Floats
 from analytics.planning.replay import DAY, awaited_runs
 
 USUAL_QUANTILE: Final = 0.9
-"""A job that ended in time in this share of the nights comes first, despite a few slow runs."""
+"""A plan need not leave room for the runs beyond this quantile if there is none today."""
 UNKNOWN_LENGTH_MAX: Final = 60
 """How long a job without runs may take, as far as the order is concerned."""
 
@@ -47,10 +47,15 @@ class Order:
             ]
         )
         self._gaps = _gaps([*schedules])
-        waits = _waits(jobs)
-        self._lengths = np.array([_lengths(job) for job in jobs]).T + waits
+        lengths = np.array([_lengths(job) for job in jobs]).T
+        waits = np.array([_waits(jobs, row) for row in lengths])
+        self._lengths = lengths + waits
+        self._tails = _tails(jobs, lengths[-1])
+        zones: dict[tuple[int, ...], int] = {}
+        self._zone = np.array([zones.setdefault(job.clock_shifts, len(zones)) for job in jobs])
+        self._drifts = np.array([[_drift(first, then) for then in zones] for first in zones])
         # A job that moves loses its random delay, but may still have to wait for its upstream.
-        self._saved = waits * [bool(job.delays) and not job.upstream for job in jobs]
+        self._saved = waits[0] * [bool(job.delays) and not job.upstream for job in jobs]
 
     def binds(self) -> bool:
         """Return whether any choice of delays would reverse a pair."""
@@ -106,9 +111,10 @@ class Order:
     def _slack(self, first: int | slice, then: int | slice) -> Floats:
         """Return how much closer two jobs may get. It is infinite if they have no order."""
         gap = self._gaps[self._schedule[first], self._schedule[then]]
-        usual, longest, assumed = self._lengths[:, first]
-        needed = np.where(longest <= gap, np.minimum(assumed, gap), usual)
-        return np.where(usual <= gap, gap - needed + self._saved[first], inf)
+        median, usual, longest, assumed = self._lengths[:, first]
+        needed = np.where(longest <= gap, assumed, usual) + self._tails[first]
+        needed += self._drifts[self._zone[first], self._zone[then]]
+        return np.where(median <= gap, np.maximum(0, gap - needed) + self._saved[first], inf)
 
 
 def within_order(night: Night) -> tuple[Night, list[str]]:
@@ -155,22 +161,53 @@ def _gaps(schedules: Sequence[tuple[int, ...]]) -> Floats:
     return gaps
 
 
-def _lengths(job: NightJob) -> tuple[float, float, float]:
-    """Return a job's usual longest duration, its longest, and the one to leave room for."""
+class _Lengths(NamedTuple):
+    """A job's durations. It comes before the jobs that fire after its `median` run has ended."""
+
+    median: float
+    usual: float
+    longest: float
+    assumed: float
+
+
+def _lengths(job: NightJob) -> _Lengths:
     durations = sorted(job.durations)
     unknown = 0 if job.has_runs else min(UNKNOWN_LENGTH_MAX, SLOTS / len(job.fires) / 4)
-    usual = durations[int(USUAL_QUANTILE * len(durations))]
-    return usual, durations[-1], max(durations[-1], unknown)
+    return _Lengths(
+        median=durations[(len(durations) - 1) // 2],
+        usual=durations[int(USUAL_QUANTILE * len(durations))],
+        longest=durations[-1],
+        assumed=max(durations[-1], unknown),
+    )
 
 
-def _waits(jobs: Sequence[NightJob]) -> Floats:
-    """Return how long after its fire time each job starts at most, with usual upstream runs."""
+def _waits(jobs: Sequence[NightJob], lengths: Floats) -> Floats:
+    """Return how long after its fire time each job starts at most, if the jobs take so long."""
     by_name, waits = {job.name: job for job in jobs}, dict[str, float]()
+    length_of = dict(zip(by_name, lengths, strict=True))
     for job in jobs:
         ends = [
-            by_name[name].fires[index] + waits[name] + median(by_name[name].durations) - fire
+            by_name[name].fires[index] + waits[name] + length_of[name] - fire
             for run, fire in enumerate(job.fires if job.upstream else ())
             for name, index in awaited_runs(job, run, by_name)
         ]
         waits[job.name] = max([*ends, *np.subtract(job.starts, job.fires)])
     return np.array([*waits.values()], float)
+
+
+def _tails(jobs: Sequence[NightJob], lengths: Floats) -> Floats:
+    """Return how long the dependents of each movable job take, because its delay is theirs too."""
+    tails = dict.fromkeys((job.name for job in jobs), 0.0)
+    for job, length in zip(reversed(jobs), lengths[::-1], strict=True):
+        for name in job.upstream:
+            tails[name] = max(tails[name], length + tails[job.name])
+    return np.array([tails[job.name] if job.delays else 0.0 for job in jobs])
+
+
+def _drift(first: tuple[int, ...], then: tuple[int, ...]) -> int:
+    """Return how much closer two jobs get in the coming year, when clocks are changed.
+
+    >>> _drift((), (0, -60, 0)), _drift((0, -60, 0), ())
+    (60, 0)
+    """
+    return max([0, *(own - other for own, other in zip_longest(first, then, fillvalue=0))])

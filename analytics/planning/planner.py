@@ -65,7 +65,7 @@ def _order_conflicts(night: Night) -> list[str]:
     problem = NightModel(night, SLOW_QUANTILES[0]).problem
     later = "depend on it or now run after it" if problem.order else "depend on it"
     return [
-        f"{job.name} cannot start early enough for the jobs that {later}."
+        f"{job.name} cannot start early enough for the jobs that {later}. Pin it to plan the rest."
         for job, option in zip(night.jobs, problem.latest_plan(), strict=True)
         if option < 0
     ]

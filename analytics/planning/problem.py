@@ -94,6 +94,8 @@ class Problem:
             previous = [*plan]
             for index in reversed(range(len(plan))):
                 plan[index] = min(plan[index], self.allowed(index, plan, followers).stop - 1)
+                if plan[index] < 0:  # the others cannot be judged against it
+                    break
         return plan
 
     def allowed(

@@ -31,11 +31,13 @@ from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
 from engine.timing.parse import Timing, has_fixed_start
 from engine.timing.shift import moved, times_of_day
+from engine.timing.zones import find_zone
 
 FIRES_MAX: Final = SLOTS // 5
 OPTIONS_MAX: Final = 60
 DISTANCE_MAX: Final = 4 * 60
 HISTORY_US: Final = 90 * DAY_US
+YEAR_WEEKS: Final = 53
 
 
 def name_of(job: Job) -> str:
@@ -75,7 +77,7 @@ class PlannedWeek:
         self._fires: dict[str, list[Instant]] = {}
         self._observed: dict[str, list[RunSpan]] = {}
         self.machine = partial(machine_of, services.view)
-        self._moved = cache(moved)
+        self._moved, self._zone_shifts = cache(moved), cache(self._shifts_of_zone)
         self._checked: dict[object, bool] = {}
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
         order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
@@ -144,6 +146,7 @@ class PlannedWeek:
                 is_observed=bool(observed),
                 is_ordered=not observed and self._is_ordered(job),
                 has_runs=bool(spans),
+                clock_shifts=self._clock_shifts(job),
             )
         if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
@@ -200,7 +203,23 @@ class PlannedWeek:
             durations=[length / self.slot_us for length in lengths],
             machine="",
             has_runs=bool(history),
+            clock_shifts=self._clock_shifts(job),
         )
+
+    def _clock_shifts(self, job: Job) -> tuple[int, ...]:
+        """Return how daylight saving moves a job. A frequent one keeps its minutes of the hour."""
+        if len(self._fires[job.id]) > FEW_RUNS:
+            return ()
+        return self._zone_shifts(job.spec.timezone)
+
+    def _shifts_of_zone(self, name: str) -> tuple[int, ...]:
+        week_s, first = 7 * DAY_US // SECOND_US, self._start_us // SECOND_US
+        periods = find_zone(name).offset_periods(first, first + YEAR_WEEKS * week_s)
+        offsets = [
+            next(offset for _, end, offset in periods if first + week * week_s < end)
+            for week in range(YEAR_WEEKS)
+        ]
+        return tuple((offsets[0] - offset) // 60 for offset in offsets)
 
     def _starts(self, job: Job) -> list[float]:
         """Return when a job's runs start. Observed ones are exact, so that steps stay in turn."""

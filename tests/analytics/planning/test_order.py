@@ -105,6 +105,35 @@ def test_one_very_slow_night_does_not_hide_the_order():
     assert max(result.delays.values()) <= 40
 
 
+def test_a_slow_night_in_a_short_history_does_not_hide_the_order():
+    crowd = [job_at(str(number), 60, [40], (60, 300)) for number in range(2)]
+    extract = job_at("extract", 60, [75, *[40] * 6] * 4, (60, 300))
+    result = plan([*crowd, extract, job_at("report", 120, [5], (60, 300))])
+    assert result.delays
+    assert result.delays.get("extract", 0) <= result.delays.get("report", 0)
+
+
+def test_there_is_room_for_the_longest_run_of_an_upstream_job():
+    load = job_at("load", 60, [40, 50, 60, 80])
+    crowd = [job_at(str(number), 180, [20], (60, 200)) for number in range(6)]
+    result = plan([load, job_at("transform", 60, [10], upstream=("load",)), *crowd])
+    assert min(result.delays.values()) == -30
+
+
+def test_a_moved_job_leaves_room_for_its_dependents():
+    load = job_at("load", 60, [60], (60, 95))
+    transform = job_at("transform", 90, [20], upstream=("load",), machine="other")
+    others = [job_at("export", 150, [5], machine="")]
+    result = plan([load, job_at("fixed", 60, [25]), transform], others=others)
+    assert result.delays.get("load", 0) <= 10
+
+
+def test_the_order_outlasts_a_change_of_the_clocks():
+    crowd = [job_at(str(n), 240, [20], (60, 260), clock_shifts=(0, -60)) for n in range(8)]
+    result = plan(crowd, others=[job_at("extract", 60, [40])])
+    assert min(result.delays.values()) == -80
+
+
 def test_a_job_without_runs_keeps_its_distance():
     crowd = [job_at(str(number), 60, [1], (60, 300), has_runs=False) for number in range(6)]
     result = plan([*crowd, job_at("report", 100, [1], (60, 300))])
