@@ -21,6 +21,11 @@ FIRST_RUNS: Final = 10
 LONG_STREAK_RUNS: Final = 7
 LONG_STREAK_RATIO: Final = 3
 """A streak of zeros is long beyond that many runs, and this multiple of the longest earlier one."""
+MISSING_EVENTS_MIN: Final = 10
+"""Zeros of a count are no chance once so many events were expected. `changed-metrics` agrees."""
+STEADY_DEVIATIONS: Final = 4
+"""A count that stays this many standard deviations above zero, such as one file, is not random."""
+_LARGE_COUNT: Final = 1e4
 COUNTER_RISES_MIN: Final = 3
 
 
@@ -43,22 +48,39 @@ def zero_habits(runs: Runs) -> tuple[Mask, Mask]:
         is_weekly &= was_zero | ((weeks > 1) & (then_us < local_us[0] - HOUR_US))
     is_drop = is_zero & ~is_weekly & (streak_start == indexes)
     seen = np.minimum(indexes, WINDOW)
-    is_often = _count_before(is_drop) >= np.maximum(OFTEN * seen, np.where(seen > FIRST_RUNS, 2, 1))
-    is_mostly = 2 * _count_before(is_zero) >= seen
+    is_often = _sum_before(is_drop) >= np.maximum(OFTEN * seen, np.where(seen > FIRST_RUNS, 2, 1))
+    is_mostly = 2 * _sum_before(is_zero) >= seen
     streaks = indexes + 1 - streak_start
     longest = np.append(0, np.maximum.accumulate(streaks * is_zero))[streak_start]
     is_long = streaks > np.maximum(LONG_STREAK_RUNS, LONG_STREAK_RATIO * longest)
     return is_mostly[streak_start] | (is_often[streak_start] & ~is_long), is_weekly
 
 
+def chance_zeros(values: NDArray[np.float64]) -> Mask:
+    """Return the zeros that chance explains, because the metric is a small count that varies.
+
+    >>> chance_zeros(np.array([3.0, 1, 5, 2, 4, 0, 0, 0, 0]))[5:].tolist()
+    [True, True, True, False]
+    """
+    is_zero, indexes = values == 0, np.arange(len(values))
+    streak_start = np.minimum(indexes, np.maximum.accumulate(np.where(is_zero, 0, indexes + 1)))
+    seen, bounded = np.clip(indexes, 1, WINDOW), np.clip(values, 0, _LARGE_COUNT)
+    mean = _sum_before(bounded) / seen
+    variance = _sum_before(bounded**2) / seen - mean**2
+    is_count = _sum_before((values != np.round(values)) | (values < 0)) == 0
+    varies = is_count & (mean**2 < STEADY_DEVIATIONS**2 * variance)
+    expected_events = mean[streak_start] * (indexes + 1 - streak_start)
+    return np.asarray(is_zero & varies[streak_start] & (expected_events < MISSING_EVENTS_MIN))
+
+
 def is_counter(values: NDArray[np.float64]) -> Mask:
     """Return the runs up to which a metric has grown several times and never fallen."""
     steps = np.diff(values, prepend=values[:1])
-    has_fallen = (_count_before(steps < 0) > 0) | (steps < 0)
-    return np.asarray(~has_fallen & (_count_before(steps > 0) >= COUNTER_RISES_MIN))
+    has_fallen = (_sum_before(steps < 0) > 0) | (steps < 0)
+    return np.asarray(~has_fallen & (_sum_before(steps > 0) >= COUNTER_RISES_MIN))
 
 
-def _count_before(flags: Mask) -> NDArray[np.int64]:
-    """Return the number of true flags among the `WINDOW` before each one."""
-    sums, indexes = np.append(0, np.cumsum(flags)), np.arange(len(flags))
+def _sum_before(values: Mask | NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return the sum of the `WINDOW` values before each one."""
+    sums, indexes = np.append(0, np.cumsum(values)), np.arange(len(values))
     return np.asarray(sums[indexes] - sums[np.maximum(0, indexes - WINDOW)])

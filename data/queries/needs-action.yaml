@@ -2,11 +2,11 @@ title: "Jobs that need action"
 description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies that do harm."
 sql: |
   WITH losses AS (
-    SELECT job_id, job, completed_at, is_failure, missed, coalesce(cause_line, nullif(error, ''), reason) AS why
+    SELECT job_id, job, scheduled_time, completed_at, is_failure, missed, coalesce(cause_line, nullif(error, ''), reason) AS why
     FROM named_runs WHERE (is_failure OR missed > 0) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
   ),
   successes AS (
-    SELECT job_id, max(completed_at) AS latest FROM runs
+    SELECT job_id, max(completed_at) AS latest, max(scheduled_time) AS latest_fire FROM runs
     WHERE is_success AND job_id IN (SELECT job_id FROM losses) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
     GROUP BY job_id
   ),
@@ -14,7 +14,8 @@ sql: |
     SELECT job_id, arg_max(job, completed_at) AS job, min(completed_at) AS since, arg_max(why, completed_at) AS detail,
       count(*) FILTER (is_failure) AS failures, sum(missed)::BIGINT AS misses, bool_and(latest IS NULL) AS is_longer
     FROM losses LEFT JOIN successes USING (job_id)
-    WHERE latest IS NULL OR completed_at > latest
+    -- The success of an earlier fire time, as in a backfill, ends no streak.
+    WHERE latest IS NULL OR completed_at > latest OR scheduled_time > latest_fire
     GROUP BY job_id
   ),
   problems AS (
@@ -32,7 +33,7 @@ sql: |
     FROM anomalies LEFT JOIN (
       SELECT job_id, arg_max(namespace || '/' || job_name, raft_index) AS present_name FROM job_versions GROUP BY job_id
     ) USING (job_id)
-    WHERE state = 'open' AND harm <> 'low' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
+    WHERE state = 'open' AND harm <> 'low' AND type <> 'speedup' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
       AND job_id NOT IN (SELECT job_id FROM streaks)
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY harm = 'high' DESC, type = 'slowdown' DESC, score DESC, id) = 1
   )

@@ -74,6 +74,12 @@ def test_early_zeros_do_not_hide_a_long_outage(early_zeros: list[int]) -> None:
     assert [anomaly.value for anomaly in latest(rows=rows)] == [0]
 
 
+def test_a_small_count_may_be_zero_by_chance_but_not_for_long() -> None:
+    rejected = [3, 1, 5, 2, 4, 3, 2, 6, 1, 3] * 3
+    assert not latest(rows=[*rejected, 0])
+    assert [anomaly.value for anomaly in latest(rows=[*rejected, 0, 0, 0, 0])] == [0]
+
+
 def test_a_zero_after_a_smaller_drop_is_a_new_anomaly() -> None:
     [drop] = latest(rows=[1200] * 31 + [300])
     found = latest(rows=[1200] * 31 + [300, 0], known=[drop])

@@ -15,7 +15,7 @@ from analytics.models.calendar_pattern import is_month_end
 from analytics.models.detector import RANGE_FACTORS, DetectorResult, Signal, detectors
 from analytics.models.detectors.failure_spike import streak_lengths
 from analytics.models.frequency import SHORT_HISTORY_RUNS, is_infrequent, usual_gap_us
-from analytics.models.metric_habits import is_counter, zero_habits
+from analytics.models.metric_habits import chance_zeros, is_counter, zero_habits
 from analytics.models.runs import Runs
 from analytics.models.scale import Scale, is_reported, scale_of
 from analytics.stats.arrays import Floats, Ints
@@ -132,7 +132,7 @@ def _metric_range(runs: Runs, values: Floats, scale: Scale) -> _Range:
     """
     indexes, is_zero = np.arange(len(runs)), values == 0
     is_often_zero, is_weekly_zero = zero_habits(runs)
-    is_unscored = is_weekly_zero | is_counter(runs.duration_ms)
+    is_unscored = is_weekly_zero | chance_zeros(runs.duration_ms) | is_counter(runs.duration_ms)
     if not scale.is_signed:
         is_unscored |= is_often_zero
         # Zeros never become the level, so an outage stays an anomaly for as long as it lasts.

@@ -23,14 +23,38 @@ def week(job, start, count, failed=0, duration_ms=60_000, trigger="schedule"):
 
 
 @pytest.fixture(scope="module")
-def changes():
-    history, sql = ChartHistory(), built_in_query("changes-by-job").spec.sql
-    for name, time in {"previous": PREVIOUS, "since": SINCE, "until": UNTIL}.items():
-        sql = sql.replace(f"${name}", f"TIMESTAMPTZ '{time}'")
+def query():
+    history = ChartHistory()
 
-    def of(*weeks):
-        rows = history.fill(executions=pd.concat(weeks)).run(sql)
-        return {job.removeprefix("shop/"): change for job, change, *_ in rows}
+    def run(name, **tables):
+        sql = built_in_query(name).spec.sql
+        for parameter, time in {"previous": PREVIOUS, "since": SINCE, "until": UNTIL}.items():
+            sql = sql.replace(f"${parameter}", f"TIMESTAMPTZ '{time}'")
+        return [
+            (job.removeprefix("shop/"), *rest) for job, *rest in history.fill(**tables).run(sql)
+        ]
+
+    return run
+
+
+@pytest.fixture
+def changes(query):
+    return lambda *weeks: dict(
+        row[:2] for row in query("changes-by-job", executions=pd.concat(weeks))
+    )
+
+
+@pytest.fixture
+def changed_metrics(query):
+    """Return the changes of daily jobs, given the 14 values that each has reported."""
+
+    def of(values):
+        runs = pd.concat(week(job, start, 7) for job in values for start in (PREVIOUS, SINCE))
+        runs["id"] = [*map(str, range(len(runs)))]
+        reported = {"execution_id": runs.id, "d": runs.d, "name": "rows"}
+        metrics = pd.DataFrame(reported | {"value": np.concatenate([*values.values()])})
+        rows = query("changed-metrics", executions=runs, run_metrics=metrics)
+        return {job: change for job, _, change, *_ in rows}
 
     return of
 
@@ -90,3 +114,27 @@ def test_steady_jobs_hardly_ever_change(changes, size):
         ]
     claims = [change for change in changes(*weeks).values() if not change.startswith("Failed")]
     assert len(claims) <= jobs / 200
+
+
+def test_each_change_of_a_metric_is_named(changed_metrics):
+    usual, few = np.array([100, 120, 90, 110, 105, 95, 115]), [3, 1, 5, 2, 4, 3, 2]
+    changed = {
+        "Rose": [*usual, *2 * usual],
+        "Fell": [*usual, *usual / 2],
+        "Dropped to zero": [*[1] * 13, 0],
+    }
+    by_chance = {"zero": [*few, *few[:-1], 0], "more": [*few, 3, 5, 2, 6, 5, 1, 7]}
+    assert changed_metrics(changed | by_chance) == {name: name for name in changed}
+
+
+def test_small_counts_hardly_ever_change(changed_metrics, size):
+    rng, jobs = np.random.default_rng(0), size(quick=20, full=600)
+    values = {str(job): rng.poisson(rng.choice([0.5, 3, 8]), 14) for job in range(jobs)}
+    assert len(changed_metrics(values)) <= jobs / 100
+
+
+@pytest.mark.parametrize(("fired", "is_listed"), [(PREVIOUS, True), (UNTIL, False)])
+def test_only_a_success_that_is_not_for_an_earlier_day_ends_a_streak(query, fired, is_listed):
+    runs = week("fx", SINCE, 3, failed=2).assign(status=["failed", "failed", "success"])
+    runs["scheduled_time"] = [*runs.completed_at[:2], fired]
+    assert bool(query("needs-action", executions=runs)) is is_listed
