@@ -28,7 +28,7 @@ from app.console.table import (
 )
 from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
-from app.console.widgets.run_filter import RunFilter
+from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter
 from engine.core.english import counted
 from engine.core.failure_text import beyond_error
 from pages.executions.rerun import rerun_dialog, rerun_obstacle
@@ -45,6 +45,7 @@ STATUSES: Final = [
     "skipped",
     "cancelled",
     "unknown",
+    NOT_SKIPPED,
 ]
 OPEN: Final = ("running", "pending")
 FAILED: Final = ("failed", "unknown")

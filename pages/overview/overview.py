@@ -16,7 +16,7 @@ from app.console.widgets import descriptions
 from app.console.widgets.format import percent
 from app.console.widgets.layout import card, first_job, header
 from app.console.widgets.live import live
-from app.console.widgets.run_filter import RunFilter, open_in_sql, run_links
+from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, open_in_sql, run_links
 from app.console.widgets.time_range import TimeRange, time_range_control
 from pages.overview.attention import needs_attention
 from pages.overview.demo_banner import demo_banner
@@ -78,7 +78,11 @@ def _figures(console: Console, data: types.Overview, runs: RunFilter) -> None:
         losses[f"{missed:,} missed"] = replace(runs, status="missed")
     figures = [
         ("Success rate", percent(data["success_rate"]), losses),
-        ("Runs", f"{sum(counts.values()) - counts['skipped']:,}", {"Show runs": runs}),
+        (
+            "Runs",
+            f"{sum(counts.values()) - counts['skipped']:,}",
+            {"Show runs": replace(runs, status=NOT_SKIPPED)},
+        ),
         (
             "Lateness p95",
             milliseconds(lateness["p95"]),

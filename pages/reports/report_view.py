@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import groupby
 from typing import Any, Final
 
@@ -16,7 +17,7 @@ from app.console.session import Console
 from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.console.widgets.run_filter import RunFilter, links_row, open_in_sql
+from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, links_row, open_in_sql
 from app.console.widgets.time_range import TimeRange
 from app.console.widgets.view_chart import ChartSpec, show_chart
 from engine.core.english import counted
@@ -73,7 +74,8 @@ class ReportView:
                 column.metric(plain(figure.title), plain(format_cell(figure.value, figure.unit)))
                 column.caption(plain(figure.note))
             with links_row():
-                self._console.link("Show runs", "executions", **self.runs.params)
+                counted_runs = replace(self.runs, status=NOT_SKIPPED)
+                self._console.link("Show runs", "executions", **counted_runs.params)
                 self._actions([i for i, query in enumerate(self._queries) if not query["section"]])
 
     def _section(self, section: Section, parts: list[int], key: str) -> None:

@@ -17,6 +17,9 @@ from engine.model.runs.outcome import FAILED_OUTPUT_SQL
 
 OUTCOMES: Final = ("failed", "missed")
 """The values of `RunFilter.status` that select by outcome, as every figure counts them."""
+NOT_SKIPPED: Final = "not skipped"
+"""The value of `RunFilter.status` for the finished runs, which a figure named Runs counts."""
+_FINISHED_STATUSES: Final = "success,failed,cancelled,unknown"
 IDS: Final = "executions_ids"
 TAGS: Final = "executions_tags"
 NAMESPACE: Final = "executions_namespace"
@@ -32,7 +35,7 @@ class RunFilter:
     Attributes:
         period: the time range in which the runs ended.
         job: the ID of a job, or its `namespace/name`.
-        status: a run status, or one of `OUTCOMES`.
+        status: a run status, one of `OUTCOMES`, or `NOT_SKIPPED`.
         search: words in the job's name, the error or the output of a failed run.
         sort: the order of the Runs page, such as "-duration".
         ids: the IDs of certain runs, separated by commas.
@@ -62,9 +65,10 @@ class RunFilter:
 
     def query(self, console: Console) -> dict[str, Any]:
         """Return the parameters of `GET /api/v1/executions`."""
+        status = _FINISHED_STATUSES if self.status == NOT_SKIPPED else self.status
         return {
             "q": self.search or None,
-            "outcome" if self.status in OUTCOMES else "status": self.status or None,
+            "outcome" if self.status in OUTCOMES else "status": status or None,
             "job_id": self.job or None,
             "namespace": self._namespace(console) or None,
             "ids": self.ids or None,
@@ -95,12 +99,16 @@ class RunFilter:
 
     def sql(self, console: Console, columns: str = "", rest: str = "") -> str:
         """Return a query that lists the runs, or selects `columns` from them and ends in `rest`."""
+        comparison = "outcome =" if self.status in OUTCOMES else "status ="
+        status = (
+            {"status <>": "skipped"} if self.status == NOT_SKIPPED else {comparison: self.status}
+        )
         comparisons = {
             f"{self.times[0]} >=": self.period.since,
             f"{self.times[1]} <": self.period.until,
             "namespace =": self._namespace(console),
             "job =" if "/" in self.job else "job_id =": self.job,
-            "outcome =" if self.status in OUTCOMES else "status =": self.status,
+            **status,
         }
         conditions = [
             *(f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value),

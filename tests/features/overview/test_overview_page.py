@@ -75,6 +75,17 @@ def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode
     assert result["rows"][0][:4] == [0.5, 1, 0, 2]
 
 
+def test_the_link_below_the_number_of_runs_shows_only_those_that_it_counts(node: PageNode) -> None:
+    job = node.create_job("backup")
+    finished = node.finished_run(job)
+    node.start_run(job)
+    app = node.pages.open("overview.overview", since="7d")
+    next(button for button in app.button if button.label == "Show runs").click().run()
+    runs = node.pages.open("executions.executions", **node.pages.went[-1][1])
+    assert runs.selectbox("executions_status").value == "not skipped"
+    assert table_of(runs, "runs").ids == [finished]
+
+
 def failed_run(node: PageNode, job: Any, response: str) -> str:
     run = node.start_run(job)
     node.door.finish(run, AttemptOutcome.FAILED, response, error="HTTP 500")
