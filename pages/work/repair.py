@@ -151,9 +151,12 @@ def _preview(console: Console, draft: RepairDraft, plan: types.RepairDetail) -> 
     items, left_out = plan["items"], plan["left_out"]
     if items:
         size = f"{counted(len(items), 'item')} of {counted(len(plan['jobs']), 'job')}"
-        effect = (
-            "will count as done without running" if draft.mark_done else "will run in this order"
-        )
+        if draft.mark_done:
+            effect = "will count as done without running"
+        elif len(plan["jobs"]) == 1:
+            effect = "will run in this order"
+        else:
+            effect = "will run. Jobs run at the same time unless one depends on the other"
         st.markdown(f"**{size}** {effect}.")
         columns = [Column("Action", _action)]
         if any(item["inputs"] for item in items):

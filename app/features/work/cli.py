@@ -102,9 +102,9 @@ def repair(
         if since == DEFAULT_PERIOD and not incidents:
             _mention_older_work(client, jobs, tags, namespace)
         if dry_run or not data["items"]:
-            show(data, output, _plan_lines(data))
+            show(data, output, _plan_lines(data, parallel))
         else:
-            typer.echo("\n".join(_plan_lines(data)), err=output is not Output.TABLE)
+            typer.echo("\n".join(_plan_lines(data, parallel)), err=output is not Output.TABLE)
             if not yes:
                 confirm("Mark this work as done?" if mark_done else "Start this repair?", yes=False)
                 request["plan"] = data["plan"]
@@ -133,17 +133,24 @@ def _mention_older_work(
         typer.echo(f"Older work is outstanding too; add --since {older[-1]['date']}", err=True)
 
 
-def _plan_lines(plan: types.RepairDetail) -> list[str]:
+def _plan_lines(plan: types.RepairDetail, parallel: int) -> list[str]:
     items, left_out = plan["items"], plan["left_out"]
     lines = ["Nothing can be started." if left_out else "Nothing is outstanding in this period."]
     if items:
         jobs = counted(len(plan["jobs"]), "job")
-        heading = f"{counted(len(items), 'piece')} of work in {jobs}, in this order:"
+        heading = f"{counted(len(items), 'piece')} of work in {jobs}"
+        is_serial = parallel == 1 or len(plan["jobs"]) == 1
+        heading += ", in this order:" if is_serial else ":"
         lines = [
             heading,
             *_table(items[:SHOWN_MAX], "action", "inputs", "reason"),
             *_omitted(items),
         ]
+        if not is_serial and any(item["action"] != "mark_done" for item in items):
+            lines.append(
+                "Jobs run at the same time unless one depends on the other. If only their hours "
+                "put them in order, add --parallel 1."
+            )
     if left_out:
         lines += ["", "Left out:", *_table(left_out[:SHOWN_MAX], "reason"), *_omitted(left_out)]
     codes = {work["code"] for work in left_out}
