@@ -27,6 +27,8 @@ class NightJob(Struct, frozen=True, kw_only=True):
         is_ordered: whether it keeps its place before and after the other such jobs.
         has_runs: whether its durations were measured.
         clock_shifts: how much later daylight saving makes it fire, in each week of the next year.
+        skipped_hour: how long after the start of the hour that its clocks skip in spring it fires,
+            and the length of that hour.
     """
 
     name: str
@@ -43,6 +45,7 @@ class NightJob(Struct, frozen=True, kw_only=True):
     is_ordered: bool = True
     has_runs: bool = True
     clock_shifts: tuple[int, ...] = ()
+    skipped_hour: tuple[int, int] = (0, 0)
 
 
 class Night(Struct, frozen=True, kw_only=True):

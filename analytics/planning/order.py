@@ -54,6 +54,7 @@ class Order:
         zones: dict[tuple[int, ...], int] = {}
         self._zone = np.array([zones.setdefault(job.clock_shifts, len(zones)) for job in jobs])
         self._drifts = np.array([[_drift(first, then) for then in zones] for first in zones])
+        self._past_skip, self._skip_length = np.array([job.skipped_hour for job in jobs], float).T
         # A job that moves loses its random delay, but may still have to wait for its upstream.
         self._saved = waits[0] * [bool(job.delays) and not job.upstream for job in jobs]
 
@@ -73,8 +74,8 @@ class Order:
     def allowed(self, index: int, plan: Sequence[int]) -> range:
         """Return the options that a job may take while the others keep theirs."""
         delays = self._delays(plan)
-        earliest = (delays - self._slack(slice(None), index)).max()
-        latest = (delays + self._slack(index, slice(None))).min()
+        earliest = self._earliest(slice(None), index, delays).max()
+        latest = self._latest(index, slice(None), delays).min()
         return range(*self._options[index].searchsorted([earliest - TOLERANCE, latest + TOLERANCE]))
 
     def windows(self, plan: Sequence[int]) -> list[range]:
@@ -88,7 +89,7 @@ class Order:
         """Yield each job with one that would no longer start after its end."""
         delays = np.array([moves.get(name, 0) for name in self._names])
         for index, name in enumerate(self._names):
-            slack = self._slack(index, slice(None)) + delays - delays[index]
+            slack = delays - self._earliest(index, slice(None), delays[index])
             yield from ((name, self._names[later]) for later in np.flatnonzero(slack < -TOLERANCE))
 
     def outermost_delays(self, *, latest: bool) -> list[int]:
@@ -107,6 +108,32 @@ class Order:
         delays = np.zeros(len(self._names))
         delays[: self._count] = self._all_options[self._offsets + plan]
         return delays
+
+    def _earliest(self, first: int | slice, then: int | slice, delay: Floats) -> Floats:
+        """Return the least delay of a job, given that of the job before it."""
+        slack = self._slack(first, then)
+        start, other_start, length, needed = self._short_night(first, then, slack)
+        elapsed = _elapsed(start + delay, length) + needed
+        return np.maximum(delay - slack, elapsed + length * (elapsed > 0) - other_start)
+
+    def _latest(self, first: int | slice, then: int | slice, delay: Floats) -> Floats:
+        """Return the greatest delay of a job, given that of the job after it."""
+        slack = self._slack(first, then)
+        start, other_start, length, needed = self._short_night(first, then, slack)
+        elapsed = _elapsed(other_start + delay, length) - needed
+        return np.minimum(delay + slack, elapsed + length * (elapsed >= 0) - start)
+
+    def _short_night(
+        self, first: int | slice, then: int | slice, slack: Floats
+    ) -> tuple[Floats, Floats, Floats, Floats]:
+        """Describe two jobs in the night in which the clocks skip an hour.
+
+        Return their fire times from that hour's start, its length, and the gap that they need.
+        """
+        gap, start = self._gaps[self._schedule[first], self._schedule[then]], self._past_skip[first]
+        length = self._skip_length[first] * (self._zone[first] == self._zone[then])
+        present = _elapsed(start + gap, length) - _elapsed(start, length)
+        return start, start + gap, length, np.minimum(gap - slack, present)
 
     def _slack(self, first: int | slice, then: int | slice) -> Floats:
         """Return how much closer two jobs may get. It is infinite if they have no order."""
@@ -202,6 +229,15 @@ def _tails(jobs: Sequence[NightJob], lengths: Floats) -> Floats:
         for name in job.upstream:
             tails[name] = max(tails[name], length + tails[job.name])
     return np.array([tails[job.name] if job.delays else 0.0 for job in jobs])
+
+
+def _elapsed(time: Floats, skipped: Floats) -> Floats:
+    """Return when a time fires, if the clocks jump ahead at time 0. Skipped times fire at once.
+
+    >>> _elapsed(np.array([-10, 30, 70]), np.array(60)).tolist()
+    [-10, 0, 10]
+    """
+    return np.asarray(time - np.clip(time, 0, skipped))
 
 
 def _drift(first: tuple[int, ...], then: tuple[int, ...]) -> int:

@@ -9,10 +9,13 @@ from itertools import cycle, pairwise
 from statistics import median, mode
 from typing import Final
 
+from msgspec.structs import replace
+
 from analytics.planning.night import FEW_RUNS, Night, NightJob
 from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
+from app.features.advice.clock_changes import ClockChanges
 from app.features.advice.job_load import demand_of, machine_of, starts_others, with_steps
 from app.features.advice.plan_schemas import NightRequest
 from app.features.canaries.trials import move_conflicts
@@ -31,13 +34,11 @@ from engine.timing.closures import ClosedRule
 from engine.timing.moves import find_move
 from engine.timing.parse import Timing, has_fixed_start
 from engine.timing.shift import moved, times_of_day
-from engine.timing.zones import find_zone
 
 FIRES_MAX: Final = SLOTS // 5
 OPTIONS_MAX: Final = 60
 DISTANCE_MAX: Final = 4 * 60
 HISTORY_US: Final = 90 * DAY_US
-YEAR_WEEKS: Final = 53
 
 
 def name_of(job: Job) -> str:
@@ -77,7 +78,8 @@ class PlannedWeek:
         self._fires: dict[str, list[Instant]] = {}
         self._observed: dict[str, list[RunSpan]] = {}
         self.machine = partial(machine_of, services.view)
-        self._moved, self._zone_shifts = cache(moved), cache(self._shifts_of_zone)
+        self._moved = cache(moved)
+        self._clock_changes = cache(partial(ClockChanges, start_us=self._start_us))
         self._checked: dict[object, bool] = {}
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
         order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
@@ -146,8 +148,8 @@ class PlannedWeek:
                 is_observed=bool(observed),
                 is_ordered=not observed and self._is_ordered(job),
                 has_runs=bool(spans),
-                clock_shifts=self._clock_shifts(job),
             )
+            jobs[name] = self._with_clock_changes(jobs[name], job)
         if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
         permits = {
@@ -189,6 +191,9 @@ class PlannedWeek:
             if job.enabled and self._is_ordered(job) and name_of(job) not in self.jobs:
                 fires = self._fires_in_week(job)
                 if not fires and (later := self._view.fires(job).next_after(self._start_us)):
+                    later -= self._clock_changes(job.spec.timezone).shift_us(
+                        later
+                    )  # same local time
                     fires = [self._start_us + (later - self._start_us) % week_us]
                 if 0 < len(fires) <= FIRES_MAX:
                     self._fires[job.id] = fires
@@ -196,30 +201,24 @@ class PlannedWeek:
 
     def _neighbor(self, job: Job, history: list[RunSpan]) -> NightJob:
         lengths = self._lengths(job, self._recent_nights(history))
-        return NightJob(
+        neighbor = NightJob(
             name=name_of(job),
             fires=[*map(self._slot, self._fires[job.id])],
             starts=self._starts(job),
             durations=[length / self.slot_us for length in lengths],
             machine="",
             has_runs=bool(history),
-            clock_shifts=self._clock_shifts(job),
         )
+        return self._with_clock_changes(neighbor, job)
 
-    def _clock_shifts(self, job: Job) -> tuple[int, ...]:
-        """Return how daylight saving moves a job. A frequent one keeps its minutes of the hour."""
-        if len(self._fires[job.id]) > FEW_RUNS:
-            return ()
-        return self._zone_shifts(job.spec.timezone)
-
-    def _shifts_of_zone(self, name: str) -> tuple[int, ...]:
-        week_s, first = 7 * DAY_US // SECOND_US, self._start_us // SECOND_US
-        periods = find_zone(name).offset_periods(first, first + YEAR_WEEKS * week_s)
-        offsets = [
-            next(offset for _, end, offset in periods if first + week * week_s < end)
-            for week in range(YEAR_WEEKS)
-        ]
-        return tuple((offsets[0] - offset) // 60 for offset in offsets)
+    def _with_clock_changes(self, planned: NightJob, job: Job) -> NightJob:
+        """Add how daylight saving moves a job. A frequent one keeps its minutes of the hour."""
+        if len(fires := self._fires[job.id]) > FEW_RUNS:
+            return planned
+        changes = self._clock_changes(job.spec.timezone)
+        return replace(
+            planned, clock_shifts=changes.shifts, skipped_hour=changes.skipped_hour(fires)
+        )
 
     def _starts(self, job: Job) -> list[float]:
         """Return when a job's runs start. Observed ones are exact, so that steps stay in turn."""

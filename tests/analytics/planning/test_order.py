@@ -1,5 +1,6 @@
 """A plan keeps the order that the present start times imply."""
 
+from itertools import product
 from random import Random
 
 import pytest
@@ -132,6 +133,24 @@ def test_the_order_outlasts_a_change_of_the_clocks():
     crowd = [job_at(str(n), 240, [20], (60, 260), clock_shifts=(0, -60)) for n in range(8)]
     result = plan(crowd, others=[job_at("extract", 60, [40])])
     assert min(result.delays.values()) == -80
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_the_order_holds_in_the_night_in_which_the_clocks_skip_an_hour(seed):
+    rng, skip = Random(seed), 120
+    jobs = [
+        job_at(str(n), minute, [15], (60, 330), skipped_hour=(minute - skip, 60))
+        for n, minute in enumerate(sorted(rng.choices([0, 60, 240], k=9)))
+    ]
+    delays = plan(jobs).delays
+    assert delays
+
+    def start(job):
+        minute = job.fires[0] + delays.get(job.name, 0)
+        return minute - min(60, max(0, minute - skip))
+
+    for first, then in product(jobs, jobs):
+        assert first.fires[0] >= then.fires[0] or start(first) + 15 <= start(then)
 
 
 def test_a_job_without_runs_keeps_its_distance():

@@ -113,6 +113,25 @@ async def test_a_plan_keeps_the_order_across_midnight_with_a_monthly_job(pipelin
     assert [*plan["notes"].values()][-1] == ["default/a", "default/b", "default/c"]
 
 
+async def test_a_rare_job_keeps_its_local_time_after_the_clocks_change(pipeline):
+    berlin = {"timezone": "Europe/Berlin"}
+    await pipeline.add("close", "0 5 1 1,4,7,10 *", **berlin)
+    for name in "abc":
+        await pipeline.add(name, "30 6 * * *", **berlin)
+    plan = await pipeline.call("night/plan", {"hours": "05:00-05:30", "jobs": [*"abc"]})
+    assert plan["moves"] == []
+
+
+async def test_jobs_in_order_do_not_move_into_the_hour_that_the_clocks_skip(pipeline):
+    berlin = {"timezone": "Europe/Berlin"}
+    await pipeline.add("extract", "0 0 * * *", **berlin)
+    for name in "abc":
+        await pipeline.add(name, "10 0 * * *", **berlin)
+    plan = await pipeline.call("night/plan", {"hours": "02:00-04:00"})
+    hours = {move["job"]: move["schedule"].split()[1] for move in plan["moves"]}
+    assert [hours[f"default/{name}"] for name in "abc"] == ["3"] * 3
+
+
 async def test_a_job_that_runs_at_intervals_has_no_place_in_the_order(pipeline):
     for name in "abc":
         await pipeline.add(name, "0 2 * * *")
