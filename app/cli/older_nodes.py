@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from app.cli.documents import FileDocument, is_job, reference
 from app.client.api import ApiClient
 from app.client.errors import ApiError
+from engine.core.durations import format_duration
 
 _NO_ROUTE: Final = (404, 405)
 _OPTIONAL_JOB_FIELDS: Final = ("defaulted", "keep_log", "repeatable", "separate_streams")
@@ -30,12 +31,25 @@ def without_rejected_fields(
     accepted, removed = [], set[str]()
     for entry in entries:
         fields = entry.document.keys() & (_OPTIONAL_JOB_FIELDS if is_job(entry.document) else ())
-        kept = {name: value for name, value in entry.document.items() if name not in fields}
+        dropped = fields | _unstated_fields(entry.document) if "defaulted" in fields else fields
+        kept = {name: value for name, value in entry.document.items() if name not in dropped}
         accepted.append(entry._replace(document=kept))
         removed |= fields
     if not any(field.endswith((*removed,)) for field in unknown):
         raise error
     return accepted, sorted(removed)
+
+
+def _unstated_fields(job: Mapping[str, Any]) -> set[str]:
+    """Return the fields that `defaulted` lists, and that still have the built-in default."""
+    from engine.model.jobs.document import Defaults, retry_policy_document  # slow to import
+
+    defaults = {
+        "retry_policy": retry_policy_document(Defaults().retry_policy),
+        "timeout": format_duration(Defaults().timeout_us),
+    }
+    listed = job["defaulted"] if isinstance(job["defaulted"], list) else []
+    return {name for name, value in defaults.items() if name in listed and job.get(name) == value}
 
 
 def apply_singly(

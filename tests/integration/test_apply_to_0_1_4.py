@@ -40,6 +40,9 @@ def test_only_the_fields_that_change_no_result_are_left_out(tmp_path):
         assert applied.stdout.count("created") == 3, applied.stderr
         assert "left out: defaulted, repeatable, separate_streams" in applied.stderr
         assert old.request("GET", "/api/v1/jobs/default/short")["guarantee"] == "at_most_once"
+        listed = old.request("GET", "/api/v1/jobs?compact=true")["jobs"]
+        (call,) = (job for job in listed if job["name"] == "call")
+        assert "retry_policy" not in call["compact"], "a stated policy would also retry a 404"
 
         relying = export + "compatibility: [shebang_is_comment]\n"
         refused = chronosctl(old, "apply", "-f", "-", stdin=relying)
