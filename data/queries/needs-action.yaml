@@ -1,5 +1,5 @@
 title: "Jobs that need action"
-description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies that do harm."
+description: "The jobs that were still failing or missing runs at the end of a period, after a loss in it or the one before, and open anomalies that do harm."
 sql: |
   WITH losses AS (
     SELECT job_id, job, scheduled_time, completed_at, is_failure, missed, coalesce(cause_line, nullif(error, ''), reason) AS why
