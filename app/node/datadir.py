@@ -177,9 +177,9 @@ def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
                 f"the data directory {data_dir} is in use by another process"
             ) from error
         restrict_permissions(data_dir)
-        lock.truncate(0)
-        lock.write(address)
-        lock.flush()
+        # Writing in place needs no new block, so a node can still start on a full disk.
+        with contextlib.suppress(OSError), (data_dir / LOCK).open("r+b", buffering=0) as file:
+            file.truncate(file.write(address.encode()))
         yield
 
 

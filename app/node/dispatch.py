@@ -52,6 +52,7 @@ class Dispatch:
             config.cluster.data_dir / FOLDER,
             replication.machine_clock,
             config.history.logs.size_max,
+            config.history.logs.disk_max,
         )
         self.logs.successes_of = partial(_successful_logs, replication)
         self.opener = CredentialResolver(

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Final
 
 from app.config.node import Config
+from app.node.disk_space import describe_low_disk
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
@@ -35,7 +35,6 @@ STALL_THRESHOLD_S: Final = 5.0
 Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
 """
 
-FREE_BYTES_MIN: Final = 10 << 30
 COMMIT_STALL_S: Final = 10.0
 PROBE_INTERVAL_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
@@ -185,14 +184,12 @@ def storage_alarms(raft: RaftNode, history: History, lost: str, node_id: str) ->
                 node_id,
             )
         )
-    if is_low_on_space(history.data_dir):
-        yield (
-            Alarm(
-                AlarmCode.DISK_ALMOST_FULL,
-                f"the disk of {node_id} is almost full: set a retention policy and run chronosctl "
-                "cluster history prune, or enlarge the disk",
-                node_id,
-            )
+    if details := describe_low_disk(history.data_dir):
+        yield Alarm(
+            AlarmCode.DISK_ALMOST_FULL,
+            f"the disk of {node_id} is almost full: {details}. Delete files outside that "
+            "directory or enlarge the disk, and then limit the history with a retention policy",
+            node_id,
         )
     if history.retention_error:
         yield (
@@ -219,15 +216,6 @@ def alarm_fields(alarms: Sequence[Alarm]) -> dict[str, Any]:
         "alarms": [alarm.message for alarm in alarms],
         "alarm_details": [asdict(alarm) | {"manual": alarm.topic} for alarm in alarms],
     }
-
-
-def is_low_on_space(folder: Path) -> bool:
-    """Return whether less than a tenth of a disk is free, and less than `FREE_BYTES_MIN`."""
-    try:
-        usage = shutil.disk_usage(folder)
-    except OSError:
-        return False  # failing writes have alarms of their own
-    return usage.free < min(usage.total // 10, FREE_BYTES_MIN)
 
 
 def peer_clock_alarms(raft: RaftStatus, view: View) -> Iterator[Alarm]:

@@ -26,6 +26,7 @@ from app.node.context import NodeContext
 from app.node.control import Control
 from app.node.current_jobs import CurrentJobs
 from app.node.descriptors import divide_descriptors, raise_limit
+from app.node.disk_space import free_full_disk
 from app.node.dispatch import Dispatch
 from app.node.features import FeatureHost, set_up_features
 from app.node.hang_detector import LoopBeat, ThreadWatchdog
@@ -367,6 +368,10 @@ class Node:
 
     def _feature_alarms(self, namespaces: NamespaceSet) -> Iterator[Alarm]:
         return self._features.alarms(namespaces)
+
+    def free_full_disk(self) -> None:
+        """Delete old logs if the disk is full. It blocks, and works after a failure."""
+        free_full_disk(self._dispatch.logs, self._replication.view)
 
     def end_tasks(self) -> None:
         """Cancel all tasks, so that the node proposes no more commands."""

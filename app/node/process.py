@@ -21,6 +21,7 @@ from app.node.datadir import (
     set_aside,
     set_private_umask,
 )
+from app.node.disk_space import free_full_disk_at_start
 from app.node.features import check_required_features, load_extensions
 from app.node.health import wait_for_writable_disk
 from app.node.logs import reopen_logs
@@ -74,6 +75,7 @@ def serve(config: Config) -> int:
     reached = http.url() if http.tls.files else http.address
     with lock_data_dir(config.cluster.data_dir, reached):
         check_restore_finished(config.cluster.data_dir)
+        free_full_disk_at_start(config)
         check_ports(config)
         code = asyncio.run(_run(config))
     if code == RESTART_CODE:
@@ -117,6 +119,8 @@ async def _run(config: Config) -> int:
             node.history.connection.fatal_error and not node.raft.error
         )
         if should_restart:
+            with contextlib.suppress(OSError):
+                await asyncio.to_thread(node.free_full_disk)
             await _first_of(stop.wait(), wait_for_writable_disk(config.cluster.data_dir))
     if is_redundant:
         folder = set_aside(config.cluster.data_dir, keep=NOT_REPLACED)

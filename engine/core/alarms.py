@@ -54,6 +54,8 @@ class AlarmCode(StrEnum):
     # Disks and history
     DISK_FAILED = "disk_failed", "operations/recovery#disk-failures"
     DISK_ALMOST_FULL = "disk_almost_full", f"{_HELP}#disks-and-history"
+    LOGS_HELD = "logs_held", f"{_HELP}#disks-and-history"
+    LOGS_DROPPED = "logs_dropped", f"{_HELP}#disks-and-history"
     DISK_HUNG = "disk_hung", "operations/recovery#disk-failures"
     DISK_SLOW = "disk_slow", "operations/recovery#disk-failures"
     SNAPSHOT_FAILED = "snapshot_failed", f"{_HELP}#the-disk-is-full"

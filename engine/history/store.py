@@ -83,6 +83,8 @@ class History:
         self.node_retention = retention
         self.cluster_retention: Callable[[], Retention | None] = lambda: None
         self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
+        self.held_locally: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
+        """Like `held`, but it needs no leader, and so may lack a hold that other nodes have."""
         self.is_standby: Callable[[], bool] = lambda: False
         self.retention_error = ""
         self.removed = 0

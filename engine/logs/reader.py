@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from io import BytesIO
@@ -69,11 +68,10 @@ class LogReader:
         is_finished: whether its writer has closed it, and this copy has all of it.
     """
 
-    def __init__(self, file: BinaryIO):
+    def __init__(self, file: BinaryIO, file_size: int = 0, modified_us: Instant = 0):
         self._file = file
-        status = None if isinstance(file, BytesIO) else os.fstat(file.fileno())
-        self.file_size = status.st_size if status else 0
-        self.modified_us = status.st_mtime_ns // 1000 if status else 0
+        self.file_size = file_size
+        self.modified_us = modified_us
         self.frames = [*find_frames(file)]
         last = self.frames[-1] if self.frames else Frame(0, 0, 0, 0, 0, 0, 0)
         self.size = last.offset + last.size

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from engine.core.files import open_atomically
@@ -21,16 +22,33 @@ def finish_abandoned(store: LogStore, log: LogId, notice: str) -> None:
     with reader:
         if reader.is_finished:
             return
-        os.truncate(store.path(log), reader.frames[-1].end_position if reader.frames else 0)
+    with store.borrow(log) as path:
+        os.truncate(path, reader.frames[-1].end_position if reader.frames else 0)
     text = f"\n[{notice}]\n".encode()
     store.append(log, encode_text(text, store.clock.now_us(), Stream.NOTICE) + END)
 
 
+def erase_stored_names(store: LogStore, log: LogId, erasers: Sequence[Eraser]) -> None:
+    """Replace people's names in a log, if this machine has it."""
+    reader = store.open(log)
+    if reader is None:
+        return
+    with reader:
+        if not _has_names(reader, erasers):
+            return
+    with store.borrow(log) as path, suppress(FileNotFoundError):
+        erase_names(path, erasers)
+
+
+def _has_names(reader: LogReader, erasers: Sequence[Eraser]) -> bool:
+    names = [eraser.name.encode() for eraser in erasers]
+    return any(name in block.text for block in reader.blocks() for name in names)
+
+
 def erase_names(path: Path, erasers: Sequence[Eraser]) -> bool:
     """Replace people's names in a log's file, and return whether it had any."""
-    names = [eraser.name.encode() for eraser in erasers]
     with LogReader(path.open("rb")) as reader:
-        if not any(name in block.text for block in reader.blocks() for name in names):
+        if not _has_names(reader, erasers):
             return False
         status = path.stat()
         with open_atomically(path, fsync=True, private=True) as file:

@@ -1,24 +1,31 @@
-"""The folder in which a node or worker stores logs."""
+"""The folder in which a node or worker stores logs.
+
+A log is written and copied as a loose file. A node later moves it into the archive.
+"""
 
 from __future__ import annotations
 
+import heapq
 import os
 import re
-import shutil
 import threading
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from functools import cached_property
+from contextlib import contextmanager, suppress
+from functools import cached_property, reduce
+from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, BinaryIO, Final, NamedTuple, TypeAlias
 
 import msgspec
 
-from engine.core.clock import Clock
+from engine.core.clock import MINUTE_US, Clock
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.logs.space import NOTHING, Disk, Space, file_space
 
 if TYPE_CHECKING:
+    from engine.logs.archive import Archive, Entry
     from engine.logs.reader import LogReader
 
 FOLDER: Final = "run-logs"
@@ -30,9 +37,13 @@ FINISHED: Final = -1
 """Takes the place of a copy's size once it needs no further pieces."""
 OVERLAP_BYTES: Final = 40
 """A piece repeats this much of the one before it, which shows whether both are of one log."""
-RESERVE_BYTES: Final = 256 << 20
-"""The disk space that logs leave free for the Raft log and the history."""
-BLOCK_BYTES: Final = 4096
+PAGE_LOGS: Final = 10_000
+"""The most logs that maintenance holds in memory."""
+BATCH_LOGS: Final = 500
+"""The most logs that are archived or deleted at once, while writers wait."""
+IDLE_US: Final = 10 * MINUTE_US
+"""After this time without a new piece, an unfinished copy is archived too."""
+NO_LIMIT: Final = 1 << 62
 COMPARED_RUNS: Final = 3
 """How many successful runs the log of a failure is compared with."""
 _NAME: Final = re.compile(r"(\w{2,80})\.([1-9]\d{0,5})", re.ASCII)
@@ -55,15 +66,20 @@ class LogId(NamedTuple):
 
 
 class LogFile(NamedTuple):
-    """A stored log. `size` is that of the compressed file."""
+    """A stored log, the size of its compressed file, and the space that this takes."""
 
     id: LogId
     size: int
     modified_us: Instant
+    space: Space = NOTHING
 
     @property
-    def disk_bytes(self) -> int:
-        return -(-self.size // BLOCK_BYTES) * BLOCK_BYTES
+    def position(self) -> Position:
+        return self.modified_us, str(self.id)
+
+
+Position: TypeAlias = tuple[Instant, str]
+"""A place in the order of logs by age."""
 
 
 class Piece(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -81,6 +97,7 @@ class LogStore:
     Args:
         folder: created with the first log.
         log_bytes_max: the most text that one log holds, apart from its end.
+        disk_bytes_max: the most space that all logs should take, however large the disk is.
 
     Attributes:
         on_change: called in any thread with each log that this machine should pass on.
@@ -89,15 +106,34 @@ class LogStore:
         writing: the logs that commands are writing on this machine.
     """
 
-    def __init__(self, folder: Path, clock: Clock, log_bytes_max: int = 1 << 62):
+    def __init__(
+        self,
+        folder: Path,
+        clock: Clock,
+        log_bytes_max: int = NO_LIMIT,
+        disk_bytes_max: int = NO_LIMIT,
+    ):
         self.folder = folder
         self.clock = clock
         self.log_bytes_max = log_bytes_max
+        self.disk_bytes_max = disk_bytes_max
         self.on_change: Callable[[LogId], None] = lambda _: None
         self.successes_of: Callable[[JobId], list[LogId]] = lambda _: []
         self.added_bytes = 0
         self.writing: set[LogId] = set()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
+        self._borrowed = Counter[LogId]()
+        self._archive: Archive | None = None
+
+    @property
+    def archive(self) -> Archive:
+        """The logs that are no longer loose."""
+        if self._archive is None:
+            from engine.logs.archive import Archive  # most nodes start without using a log
+
+            with self._lock:
+                self._archive = self._archive or Archive(self.folder / "archive")
+        return self._archive
 
     @cached_property
     def executor(self) -> ThreadPoolExecutor:
@@ -109,8 +145,10 @@ class LogStore:
         """Whether this machine has ever stored a log."""
         return self.folder.exists()
 
+    # ---- reading -----------------------------------------------------------------------------
+
     def path(self, log: LogId) -> Path:
-        """Return where a log's file is, or would be."""
+        """Return where a log's file is while it is loose."""
         if LogId.parse(str(log)) != log:
             raise ValueError(f"{str(log)[:100]!r} is not the name of a log")
         return self.folder / log.execution_id[-2:] / f"{log}{SUFFIX}"
@@ -119,17 +157,18 @@ class LogStore:
         """Return a reader that the caller closes, or None if this machine has no such log."""
         from engine.logs.reader import LogReader  # most nodes start without reading a log
 
-        try:
-            return LogReader(self.path(log).open("rb"))
-        except FileNotFoundError:
+        if not (found := self._open_file(log)):
             return None
+        stored, file = found
+        return LogReader(file, stored.size, stored.modified_us)
 
     def size(self, log: LogId) -> int:
         """Return the size of a log's file, or 0 if there is none."""
-        try:
-            return self.path(log).stat().st_size
-        except FileNotFoundError:
+        if not (found := self._open_file(log)):
             return 0
+        stored, file = found
+        file.close()
+        return stored.size
 
     def is_finished(self, log: LogId) -> bool:
         """Return whether this machine has a log up to its end."""
@@ -138,21 +177,122 @@ class LogStore:
         piece = self.piece(log, self.size(log) - len(END) + OVERLAP_BYTES, len(END))
         return piece is not None and piece.data == END
 
-    def files(self) -> Iterator[LogFile]:
-        """Yield all stored logs, in no order."""
-        for folder in self.folder.glob("*/"):
-            with suppress(NotADirectoryError), os.scandir(folder) as entries:
+    def piece(self, log: LogId, copied: int, size_max: int) -> Piece | None:
+        """Return the next piece for a copy of `copied` bytes, or None if there is no such log."""
+        if not (found := self._open_file(log)):
+            return None
+        (stored, file), offset = found, max(0, copied - OVERLAP_BYTES)
+        with file:
+            file.seek(offset)
+            return Piece(log, offset, file.read(min(size_max, stored.size)), stored.modified_us)
+
+    def _open_file(self, log: LogId) -> tuple[LogFile, BinaryIO] | None:
+        if found := self._open_loose(log):
+            return found
+        if archived := self.archive.open(str(log)):
+            return _archived_file(archived[0]), archived[1]
+        return self._open_loose(log)  # it may just have left the archive
+
+    def _open_loose(self, log: LogId) -> tuple[LogFile, BinaryIO] | None:
+        try:
+            file = self.path(log).open("rb")
+        except FileNotFoundError:
+            return None
+        return _loose_file(log, os.fstat(file.fileno())), file
+
+    # ---- listing -----------------------------------------------------------------------------
+
+    def loose_files(self) -> Iterator[LogFile]:
+        """Yield the logs that are not in the archive, in no order."""
+        for folder in self.folder.glob("??/"):
+            with suppress(NotADirectoryError, FileNotFoundError), os.scandir(folder) as entries:
                 for entry in entries:
                     if entry.name.endswith(SUFFIX) and (log := LogId.parse(entry.name)):
-                        with suppress(FileNotFoundError):  # it has just been deleted
-                            status = entry.stat()
-                            yield LogFile(log, status.st_size, status.st_mtime_ns // 1000)
+                        with suppress(FileNotFoundError):  # it has just been moved or deleted
+                            yield _loose_file(log, entry.stat())
+
+    def page(
+        self, after: Position, before: Position, *, newest_first: bool = False
+    ) -> list[LogFile]:
+        """Return the oldest or the newest `PAGE_LOGS` logs between two positions."""
+        select = heapq.nlargest if newest_first else heapq.nsmallest
+        loose = (file for file in self.loose_files() if after < file.position < before)
+        files = select(PAGE_LOGS, loose, key=lambda file: file.position)
+        entries = self.archive.between(after, before, PAGE_LOGS, newest_first=newest_first)
+        distinct = {file.id: file for file in (*map(_archived_file, entries), *files)}
+        return select(PAGE_LOGS, distinct.values(), key=lambda file: file.position)
+
+    def pages(self, since_us: Instant = 0, until_us: Instant = NO_LIMIT) -> Iterator[list[LogFile]]:
+        """Yield the logs that last changed in a period, oldest first."""
+        after = since_us, ""
+        while files := self.page(after, (until_us, "")):
+            yield files
+            after = files[-1].position
+
+    # ---- disk space --------------------------------------------------------------------------
+
+    def disk(self) -> Disk:
+        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return Disk.of(self.folder)
 
     def has_space(self) -> bool:
-        """Return whether the disk has more than its reserve free."""
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        disk = shutil.disk_usage(self.folder)
-        return disk.free > min(RESERVE_BYTES, disk.total // 20)
+        """Return whether the disk has its reserve free."""
+        return self.disk().has_space()
+
+    def used(self) -> Space:
+        """Return the space that all logs take."""
+        return reduce(Space.plus, (file.space for file in self.loose_files()), self.archive.used())
+
+    def shortage(self) -> Space:
+        """Return how much of the logs must be deleted."""
+        return self.disk().shortage(self.used(), self.disk_bytes_max)
+
+    def archive_loose(self, most: int | None = None) -> None:
+        """Move finished and idle logs into the archive. This also converts those of 0.1.4."""
+        files = islice(self.loose_files(), most)
+        while batch := [*islice(files, BATCH_LOGS)]:
+            with self._lock:
+                logs = [file.id for file in batch if self._is_at_rest(file.id)]
+                self.archive.move_in({str(log): self.path(log) for log in logs})
+                self._remove_empty_folders(logs)
+
+    def _is_at_rest(self, log: LogId) -> bool:
+        if log in self.writing or log in self._borrowed:
+            return False
+        try:
+            modified_us = self.path(log).stat().st_mtime_ns // 1000
+            return self.is_finished(log) or self.clock.now_us() - modified_us > IDLE_US
+        except OSError:  # it is gone or unreadable, which must not stop the others
+            return False
+
+    def _remove_empty_folders(self, logs: Iterable[LogId]) -> None:
+        in_use = {self.path(log).parent for log in self._borrowed}
+        for folder in {self.path(log).parent for log in logs} - in_use:
+            with suppress(OSError):
+                folder.rmdir()
+
+    # ---- writing -----------------------------------------------------------------------------
+
+    @contextmanager
+    def borrow(self, log: LogId) -> Iterator[Path]:
+        """Provide the path of a log's file, which the caller may read, replace or create."""
+        with self._lock:
+            path = self._loosen(log)
+            self._borrowed[log] += 1
+        try:
+            yield path
+        finally:
+            with self._lock:
+                self._borrowed -= Counter([log])
+
+    def _loosen(self, log: LogId) -> Path:
+        """Take a log out of the archive if it is there, and return its path."""
+        path = self.path(log)
+        if not path.exists():
+            self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            path.parent.mkdir(exist_ok=True)
+            self.archive.move_out(str(log), path)
+        return path
 
     def append(self, log: LogId, frames: bytes) -> None:
         """Add frames to a log. If that raises `OSError`, none of them was added."""
@@ -161,11 +301,7 @@ class LogStore:
         self.on_change(log)
 
     def _append(self, log: LogId, data: bytes) -> None:
-        path = self.path(log)
-        if not path.parent.is_dir():
-            self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            path.parent.mkdir(exist_ok=True)
-        with path.open("ab", buffering=0) as file:
+        with self._loosen(log).open("ab", buffering=0) as file:
             size, rest = file.tell(), memoryview(data)
             try:
                 while rest:
@@ -173,22 +309,16 @@ class LogStore:
             except OSError:
                 file.truncate(size)
                 raise
-        self.added_bytes += len(data) + (0 if size else BLOCK_BYTES)
+        self.added_bytes += len(data)
 
-    def delete(self, log: LogId) -> None:
-        with self._lock:
-            self.path(log).unlink(missing_ok=True)
-
-    def piece(self, log: LogId, copied: int, size_max: int) -> Piece | None:
-        """Return the next piece for a copy of `copied` bytes, or None if there is no such log."""
-        offset = max(0, copied - OVERLAP_BYTES)
-        try:
-            with self.path(log).open("rb", buffering=0) as file:
-                status = os.fstat(file.fileno())
-                data = os.pread(file.fileno(), min(size_max, status.st_size), offset)
-        except FileNotFoundError:
-            return None
-        return Piece(log, offset, data, status.st_mtime_ns // 1000)
+    def delete(self, *logs: LogId) -> None:
+        for start in range(0, len(logs), BATCH_LOGS):
+            batch = logs[start : start + BATCH_LOGS]
+            with self._lock:
+                for log in batch:
+                    self.path(log).unlink(missing_ok=True)
+                self._remove_empty_folders(batch)
+                self.archive.delete(map(str, batch))
 
     def receive(self, piece: Piece) -> int:
         """Add a piece to this machine's copy, and return the copy's size or `FINISHED`.
@@ -209,7 +339,7 @@ class LogStore:
                 return size
             own = self.piece(log, offset + OVERLAP_BYTES, len(data))
             if own and not data.startswith(own.data):
-                self.path(log).unlink()
+                self.delete(log)
                 if offset:
                     return 0
                 size = 0
@@ -218,3 +348,12 @@ class LogStore:
                 if piece.modified_us:
                     os.utime(self.path(log), ns=(piece.modified_us * 1000,) * 2)
             return FINISHED if self.is_finished(log) else size + len(new)
+
+
+def _loose_file(log: LogId, status: os.stat_result) -> LogFile:
+    return LogFile(log, status.st_size, status.st_mtime_ns // 1000, file_space(status.st_size))
+
+
+def _archived_file(entry: Entry) -> LogFile:
+    execution_id, _, attempt = entry.name.partition(".")
+    return LogFile(LogId(execution_id, int(attempt)), entry.size, entry.modified_us, entry.space)

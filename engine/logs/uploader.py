@@ -50,6 +50,11 @@ class LogUploader:
         """The number of logs that wait to be sent."""
         return len(self._changed)
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether the receiver may lack something that has been offered."""
+        return self._has_work.is_set()
+
     def offer(self, log_id: LogId) -> None:
         """Note that a log has grown."""
         self._changed[log_id] = None

@@ -162,16 +162,20 @@ class _FrameSink:
             self._drop_oldest()
 
     def close(self, text: bytes, marks: list[Mark], is_finished: bool) -> None:
-        """Store all that is held, even in the disk's reserve."""
+        """Store all that is held, for which it may use half of the disk's reserve."""
         self._hold(text, marks)
         with suppress(OSError):
-            self._write_held()
+            if self.store.disk().has_space(reserve_left=0.5):
+                self._write_held()
+            else:
+                self._obstacle = "the disk is almost full"
         while self._held:
             self._drop_oldest()
         with suppress(OSError):
-            self._write_held()  # only the notice of what was just dropped
-            if is_finished:
-                self._write(END)
+            if self._is_open:  # a file with nothing but a notice is not worth its inode
+                self._write_held()  # only the notice of what was just dropped
+                if is_finished:
+                    self._write(END)
         self.store.writing.discard(self._log)
 
     def _hold(self, text: bytes, marks: list[Mark]) -> None:
@@ -227,7 +231,7 @@ class _FrameSink:
         from engine.logs.cause_scan import find_cause_line  # only failures need it
 
         with suppress(OSError):
-            if not self._gap and (reader := self.store.open(self._log)):
+            if self._is_open and not self._gap and (reader := self.store.open(self._log)):
                 with reader:
                     line = find_cause_line(reader)
                 if line:

@@ -16,6 +16,9 @@ class TemporaryLogs(LogStore):
         super().__init__(Path(tempfile.mkdtemp()), SystemClock(), **options)
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
 
+    def files(self):
+        return [file for files in self.pages() for file in files]
+
     def data(self, log):
         with self.open(log) as reader:
             return b"".join(reader.read(0, reader.size))
@@ -23,8 +26,7 @@ class TemporaryLogs(LogStore):
     @property
     def text(self):
         """The text of all logs, oldest first."""
-        files = sorted(self.files(), key=lambda file: file.modified_us)
-        return b"".join(self.data(file.id) for file in files).decode(errors="replace")
+        return b"".join(self.data(file.id) for file in self.files()).decode(errors="replace")
 
     def clear(self):
         for file in self.files():

@@ -75,12 +75,19 @@ class LegalHolds:
             NotReady: the holds cannot be evaluated, so nothing may be deleted.
         """
         with _evaluation():
-            holds = self._confirmed_holds()
-            resolver = self._resolver()
-            held = LegalHoldScope(open_runs=frozenset(resolver.open_runs))
-            for hold in holds:
-                held |= resolver.resolve(hold.body).held
-            return held
+            return self._scope_of(self._confirmed_holds())
+
+    def local_scope(self) -> LegalHoldScope:
+        """Return what the holds that this node has applied protect, without asking the leader."""
+        with _evaluation():
+            return self._scope_of(self._store.view.resources(HOLD))
+
+    def _scope_of(self, holds: Sequence[Resource]) -> LegalHoldScope:
+        resolver = self._resolver()
+        held = LegalHoldScope(open_runs=frozenset(resolver.open_runs))
+        for hold in holds:
+            held |= resolver.resolve(hold.body).held
+        return held
 
     def protection(self, holds: Sequence[Resource]) -> list[Protection]:
         """Return what each legal hold protects, or `unknown` if it cannot be evaluated."""

@@ -16,6 +16,7 @@ from engine.state.rules.audit import HOLD
 def setup(node: NodeContext) -> None:
     holds = node.get(legal_holds)
     node.history.held = holds.held_scope  # the history has not started, so retention has not run
+    node.history.held_locally = holds.local_scope
     node.hooks.hold_checks.append(holds.problems)
     node.hooks.resource_fields[HOLD] = lambda resources: [
         {"protection": protection._asdict()} for protection in holds.protection(resources)

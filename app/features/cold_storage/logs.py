@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from typing import Final
 
 from app.features.backups.storage import Storage
-from app.features.logs.maintenance import known_runs
+from app.features.logs.recorded_runs import known_runs, without_run
 from app.node.context import NodeContext
 from engine.core.ids import Instant
 from engine.history.retention.requests import read_deletions
 from engine.logs.rewriting import erase_names
-from engine.logs.store import COLD_FOLDER, SUFFIX, LogId
+from engine.logs.store import COLD_FOLDER, SUFFIX, LogFile, LogId
 from engine.model.erasure import Eraser
 
 _ERASED: Final = f"{COLD_FOLDER}/erased-"
@@ -25,22 +25,35 @@ def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -
     """
     store, files = node.dispatch.logs, dict(storage.files(COLD_FOLDER))
     stored = {log for name in files if (log := LogId.parse(name.rpartition("/")[2]))}
-    due = [file for file in store.files() if file.modified_us < until_us]
     if node.epoch():
-        known = known_runs(node, [*stored, *(file.id for file in due)])
         if _deletes_runs(node):  # otherwise a run is unknown only because its history was lost
+            known = known_runs(node, stored)
             for log in [log for log in stored if log.execution_id not in known]:
                 storage.discard(_name(log))
                 stored.remove(log)
         _erase(node, storage, stored, files)
-        for file in due:
-            is_new = file.id not in stored and not node.view.execution(file.id.execution_id)
-            if is_new and file.id.execution_id in known and node.epoch():
-                storage.put(store.path(file.id), _name(file.id))
-        files = dict(storage.files(COLD_FOLDER)) if due else files
-    for file in due:
-        if file.id in stored or files.get(_name(file.id)) == file.size:
-            store.delete(file.id)
+    for due in store.pages(until_us=until_us):
+        new = [file for file in due if file.id not in stored]
+        if new and node.epoch():
+            _upload(node, storage, new)
+            files = dict(storage.files(COLD_FOLDER))
+        store.delete(
+            *(
+                file.id
+                for file in due
+                if file.id in stored or files.get(_name(file.id)) == file.size
+            )
+        )
+
+
+def _upload(node: NodeContext, storage: Storage, files: list[LogFile]) -> None:
+    """Upload the logs of finished runs, for as long as this node leads."""
+    unknown = {*without_run(node, files)}
+    for file in files:
+        if file not in unknown and not node.view.execution(file.id.execution_id) and node.epoch():
+            with node.dispatch.logs.borrow(file.id) as path:
+                if path.exists():  # it may have been deleted for lack of space
+                    storage.put(path, _name(file.id))
 
 
 def _deletes_runs(node: NodeContext) -> bool:

@@ -21,10 +21,12 @@ FEATURE = Feature(
         Command("run logs", "cli:logs"),
         Command("execution output", "cli:logs", hidden=True),
     ),
+    alarms="alarms:alarms",
     services=tuple(
         Service(name, ref, on="every node", when=lambda node: node.dispatch.logs.is_in_use)
         for name, ref in (
             ("log-copies", "copier:LogCopier"),
+            ("log-space", "space:LogSpace"),
             ("log-maintenance", "maintenance:LogMaintenance"),
         )
     ),

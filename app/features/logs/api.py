@@ -102,7 +102,8 @@ async def _grown_log(
         size = log.reader.file_size
         while clock.monotonic_us() < min(recheck_us, until_us):
             await asyncio.sleep(POLL_S)
-            if store.size(log_id) != size or services.view.execution(execution_id) != before:
+            has_grown = await run_in_threadpool(store.size, log_id) != size
+            if has_grown or services.view.execution(execution_id) != before:
                 break
 
 

@@ -159,7 +159,8 @@ async def _open(
 ) -> LogReader | None:
     """Open this node's copy. Unless a running attempt is sending it here, complete it first."""
     store = node.dispatch.logs
-    if fetches and not (is_running and store.size(log_id)):
+    is_arriving = is_running and await run_in_threadpool(store.size, log_id) > 0
+    if fetches and not is_arriving:
         with suppress(TimeoutError):
             async with asyncio.timeout(FETCH_S):
                 await node.get(LogCopier).fetch(log_id)
@@ -168,10 +169,8 @@ async def _open(
 
 def _restore(node: NodeContext, log_id: LogId) -> bool:
     """Download a log from cold storage, and return whether it was there."""
-    path = node.dispatch.logs.path(log_id)
     for depot in node.view.resources(DEPOT):
-        with suppress(NotReady, OSError):
-            path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with suppress(NotReady, OSError), node.dispatch.logs.borrow(log_id) as path:
             with atomic_path(path) as copy:
                 node.history.cold_storage.fetch(depot.name, f"{COLD_FOLDER}/{log_id}{SUFFIX}", copy)
             return True

@@ -10,6 +10,7 @@ import asyncio
 from contextlib import suppress
 from functools import partial
 from typing import Final, TypeVar
+from urllib.parse import urlencode
 
 import msgspec
 
@@ -17,9 +18,10 @@ from app.node.context import NodeContext
 from app.node.peers import request_peer
 from engine.core.clock import MINUTE_US
 from engine.core.errors import NotReady
+from engine.core.ids import Instant
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import spawn
-from engine.logs.store import FINISHED, LogFile, LogId, Piece
+from engine.logs.store import FINISHED, LogFile, LogId, Piece, Position
 from engine.logs.uploader import LogUploader
 
 PATH: Final = "/internal/logs"
@@ -79,7 +81,7 @@ class LogCopier:
 
     def _recent_logs(self) -> list[LogId]:
         since_us = self._store.clock.now_us() - RECENT_US
-        return [file.id for file in self._store.files() if file.modified_us >= since_us]
+        return [file.id for files in self._store.pages(since_us) for file in files]
 
     def _offer(self, log: LogId) -> None:
         for uploader in self._uploaders.values():
@@ -92,13 +94,14 @@ class LogCopier:
                 return await self._call(url, "POST", PATH, list[int], pieces)
         raise NotReady(f"the node {name} is no longer a member")
 
-    async def listed_by_peers(self) -> list[LogFile]:
-        """Return the logs of the nodes that respond."""
-        files: list[LogFile] = []
-        for url in self._node.peers.urls():
-            with suppress(NotReady):
-                files += await self._call(url, "GET", PATH, list[LogFile])
-        return files
+    async def listed_by(self, url: str, since_us: Instant, before: Position) -> list[LogFile]:
+        """Return a page of a node's logs, newest first, or raise `NotReady`."""
+        query = urlencode({"since_us": since_us, "before_us": before[0], "before": before[1]})
+        listed = await self._call(url, "GET", f"{PATH}?{query}", list[tuple[LogId, int, Instant]])
+        # A node of release 0.1.4 lists all of its logs, in no order.
+        files = (LogFile(*fields) for fields in listed)
+        wanted = (file for file in files if (since_us, "") < file.position < before)
+        return sorted(wanted, key=lambda file: file.position, reverse=True)
 
     async def fetch(self, log: LogId) -> None:
         """Complete this node's copy of a log from the node that has the most of it, if any."""
@@ -106,7 +109,7 @@ class LogCopier:
         if log in store.writing or await asyncio.to_thread(store.is_finished, log):
             return
         with suppress(NotReady, OSError):  # readers say that the log is incomplete
-            size = store.size(log)
+            size = await asyncio.to_thread(store.size, log)
             url = await self._best_source(log, size)
             while url and size != FINISHED:
                 copy = await self._call(url, "POST", f"{PATH}/piece", PeerCopy, (log, size))

@@ -16,7 +16,7 @@ from app.api.problems import invalid
 from app.features.logs.copier import PeerCopy
 from engine.core import limits
 from engine.core.errors import NotReady
-from engine.logs.store import LogId, LogStore, Piece
+from engine.logs.store import NO_LIMIT, LogId, LogStore, Piece
 from engine.logs.uploader import BATCH_BYTES
 
 router = internal_router()
@@ -24,9 +24,15 @@ T = TypeVar("T")
 
 
 @router.get("/logs")
-async def list_logs(request: Request) -> Response:
-    """List this node's logs."""
-    return _packed(await run_in_threadpool(list, node_of(request).dispatch.logs.files()))
+async def list_logs(
+    request: Request, since_us: int = 0, before_us: int = NO_LIMIT, before: str = ""
+) -> Response:
+    """List the newest of this node's logs between a time and the position of a log."""
+    store = node_of(request).dispatch.logs
+    files = await run_in_threadpool(
+        store.page, (since_us, ""), (before_us, before), newest_first=True
+    )
+    return _packed([(file.id, file.size, file.modified_us) for file in files])
 
 
 @router.post("/logs")

@@ -186,10 +186,10 @@ async def report_runs(request: Request, name: str) -> Reply[ReportTaken]:
 @accepts(limits.BULK_BODY)
 async def upload_logs(request: Request, name: str) -> Reply[LogsTaken]:
     """Upload pieces of the logs of a worker's commands."""
-    pieces = (await _read(request, LogUpload)).pieces
-    if len(pieces) > REPORT_MAX:
+    upload = await _read(request, LogUpload)
+    if len(upload.pieces) > REPORT_MAX:
         raise invalid("pieces", "has too many entries", f"send at most {REPORT_MAX} at once")
-    return answer({"sizes": await accept_logs(node_of(request), name, pieces, actor_of(request))})
+    return answer({"sizes": await accept_logs(node_of(request), name, upload, actor_of(request))})
 
 
 @router.delete("/{name}", responses=errors(400, 404, 409, 503))

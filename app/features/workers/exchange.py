@@ -93,10 +93,11 @@ class Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     wrote: tuple[CommandOutput, ...] = ()
 
 
-class LogUpload(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Pieces of the log files of a worker's commands."""
+class LogUpload(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """Pieces of a worker's log files, and the number of logs that it deleted for lack of space."""
 
     pieces: list[Piece]
+    dropped: int = 0
 
 
 class LogUploadResponse(msgspec.Struct, frozen=True):

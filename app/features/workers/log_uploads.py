@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Final
 
+from app.features.logs.alarms import LogAlarms
 from app.features.logs.internal_api import receive_pieces
+from app.features.workers.exchange import LogUpload
 from app.node.context import NodeContext
 from engine.core.clock import DAY_US
 from engine.core.errors import NotReady
@@ -23,12 +25,13 @@ WHERE recorded_at >= make_timestamp($since) AND node_id = $worker
 """
 
 
-async def accept_logs(node: NodeContext, worker: str, pieces: list[Piece], actor: str) -> list[int]:
+async def accept_logs(node: NodeContext, worker: str, upload: LogUpload, actor: str) -> list[int]:
     """Store a worker's pieces, and return the size of each copy. Other pieces count as finished.
 
     Raises:
         ChronosError: this node cannot tell whose the logs are, or cannot store them.
     """
+    pieces = upload.pieces
     logs = {piece.log for piece in pieces}
     namespaces = _open_attempts(node, worker, logs)
     if namespaces.keys() != logs:
@@ -37,6 +40,8 @@ async def accept_logs(node: NodeContext, worker: str, pieces: list[Piece], actor
         namespaces |= await asyncio.to_thread(_ended_attempts, node, worker, logs)
     scope, registered = access_of(actor).where_unconditional("worker:run"), node.view.worker(worker)
     is_own = registered is None or registered.by == actor
+    if upload.dropped > 0 and registered and is_own:
+        node.get(LogAlarms).note_dropped(worker, upload.dropped)
     own = {log for log, namespace in namespaces.items() if is_own and namespace in scope}
     accepted = [Piece(piece.log, piece.offset, piece.data) for piece in pieces if piece.log in own]
     sizes = iter(await asyncio.to_thread(receive_pieces, node.dispatch.logs, accepted))

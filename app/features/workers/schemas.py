@@ -130,6 +130,7 @@ class WorkerLogs(ApiModel):
     """Pieces of the log files of a worker's commands."""
 
     pieces: list[dict[str, Any]] = Field([])
+    dropped: int = Field(0, description="The logs that the worker deleted for lack of space.")
 
 
 class LogsTaken(ResponseModel):

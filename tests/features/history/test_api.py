@@ -3,12 +3,10 @@
 import asyncio
 import os
 import shutil
-from types import SimpleNamespace
 
 import duckdb
 import pytest
 
-from app.node import health
 from engine.core.clock import DAY_US, rfc3339
 from engine.history.export import exporter
 from engine.history.export.manifest import FOLDER, live_paths
@@ -170,12 +168,3 @@ async def test_audit_files_that_were_altered_while_the_node_was_stopped_are_rebu
         door.export()
         assert await count(client, "audit WHERE actor = 'bob'") == 0
         assert await count(client, "audit") == 1
-
-
-@pytest.mark.parametrize(
-    ("total", "free", "is_low"), [(20, 1, True), (20, 3, False), (900, 11, False)]
-)
-def test_low_disk_space_is_noticed(monkeypatch, tmp_path, total, free, is_low):
-    usage = SimpleNamespace(total=total << 30, free=free << 30)
-    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
-    assert health.is_low_on_space(tmp_path) is is_low

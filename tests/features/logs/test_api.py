@@ -1,5 +1,7 @@
 """Reading, searching and deleting logs on one node."""
 
+import asyncio
+import os
 from pathlib import Path
 
 import pytest
@@ -8,8 +10,10 @@ from app.features.backups.messages import StorageLocation
 from app.features.backups.storage import Storage
 from app.features.cold_storage.logs import maintain_cold_logs
 from app.features.logs import attempt_log
+from app.features.logs.alarms import LogAlarms
 from app.features.logs.maintenance import LogMaintenance
-from engine.history.retention.policy import LegalHoldScope, Retention
+from app.features.logs.space import LogSpace
+from engine.history.retention.policy import Retention
 from engine.logs.frames import END, Stream, encode_text
 from engine.logs.store import LogId
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -70,7 +74,7 @@ class Node:
         return [(line["number"], line["text"]) for line in page["lines"]]
 
     def stored(self):
-        return {file.id.execution_id for file in self.logs.files()}
+        return {file.id.execution_id for files in self.logs.pages() for file in files}
 
 
 @pytest.fixture
@@ -141,9 +145,11 @@ async def test_a_job_without_output_says_why_it_has_no_log(node, keeps_log):
     assert ("set keep_log" in notice) is not keeps_log
 
 
-async def test_a_log_is_deleted_with_its_run(node):
+@pytest.mark.parametrize("is_archived", [False, True])
+async def test_a_log_is_deleted_with_its_run(node, is_archived):
     expired, kept, running = await node.run("a\n"), await node.run("b\n"), await node.start()
     node.logs.append(LogId(running, 1), encode_text(b"c\n", 1, Stream.STDOUT))
+    node.logs.archive_loose(None if is_archived else 0)
     forget(node, expired)
     await LogMaintenance(node.door.context).maintain()
     assert node.stored() == {kept, running}
@@ -151,13 +157,18 @@ async def test_a_log_is_deleted_with_its_run(node):
 
 @pytest.mark.parametrize("is_held", [False, True])
 async def test_the_disk_limit_deletes_the_oldest_logs_unless_they_are_held(node, is_held):
-    runs = [await node.run("a\n") for _ in range(3)]
-    scope = LegalHoldScope(jobs=frozenset(["default/load"] * is_held))
-    node.door.history.held = lambda: scope
-    maintenance = LogMaintenance(node.door.context)
-    maintenance._disk_max = 2 * 4096 - 1
-    await maintenance.maintain()
-    assert node.stored() == set(runs if is_held else runs[-1:])
+    runs = [await node.run(os.urandom(100_000).hex()) for _ in range(3)]
+    running = await node.start()
+    node.logs.append(LogId(running, 1), encode_text(b"c\n", 1, Stream.STDOUT))
+    os.utime(node.logs.path(LogId(running, 1)), (1, 1))
+    if is_held:
+        hold = {"name": "case", "jobs": ["default/load"], "reason": "a case"}
+        assert (await node.client.post("/api/v1/holds", json=hold)).is_success
+    node.logs.disk_bytes_max = 200_000
+    await asyncio.to_thread(LogSpace(node.door.context).make_room)
+    assert node.stored() == {running, *(runs if is_held else runs[-1:])}
+    raised = [alarm.code for alarm in node.door.context.get(LogAlarms).alarms()]
+    assert raised == ["logs_held"] * is_held
 
 
 async def test_a_new_status_is_found_in_a_large_log(node):
@@ -174,6 +185,7 @@ async def test_a_new_status_is_found_in_a_large_log(node):
 
 async def test_an_erased_name_leaves_the_logs(node, monkeypatch):
     run = await node.run("mail to ann\n")
+    node.logs.archive_loose()
     monkeypatch.setattr(type(node.door.store.view), "erased_names", lambda _: {"per_1": "ann"})
     await LogMaintenance(node.door.context).maintain()
     assert await node.lines(run) == [(1, "mail to per_1")]
@@ -183,6 +195,7 @@ async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
     node, tmp_path, monkeypatch
 ):
     kept, expired = await node.run("mail to ann\n"), await node.run("b\n")
+    node.logs.archive_loose()
     context, folder = node.door.context, tmp_path / "cold"
     storage = Storage(StorageLocation(path=str(folder)), tmp_path)
     maintain_cold_logs(context, storage, 0)

@@ -92,7 +92,8 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
     )
     clock = SystemClock()
-    logs = LogStore(options.data_dir / FOLDER, clock, options.config.history.logs.size_max)
+    limits = options.config.history.logs
+    logs = LogStore(options.data_dir / FOLDER, clock, limits.size_max, limits.disk_max)
     program = WorkerProgram(settings, link, journal, clock, runner.run, logs)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

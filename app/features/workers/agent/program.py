@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -18,6 +17,7 @@ from msgspec import UNSET, UnsetType, structs
 
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import STATE_CODES, ClusterClient, Denied, NoNodeAvailable
+from app.features.workers.agent.log_backlog import LogBacklog
 from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
@@ -26,8 +26,6 @@ from app.features.workers.exchange import (
     CommandOutput,
     FinishedCommand,
     HeldAttempt,
-    LogUpload,
-    LogUploadResponse,
     Register,
     Report,
     ReportResponse,
@@ -41,9 +39,7 @@ from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, Ran, RunOrder
 from engine.dispatch.commands.shim import GRACE_S
 from engine.dispatch.secrets.redactor import log_exception, redact
-from engine.logs.rewriting import finish_abandoned
-from engine.logs.store import LogId, LogStore, Piece
-from engine.logs.uploader import LogUploader
+from engine.logs.store import LogId, LogStore
 from engine.logs.writer import LogWriter
 from engine.model.machine import Machine
 
@@ -66,8 +62,6 @@ FENCE_MARGIN_S: Final = GRACE_S + 2.0
 
 The cluster postpones the reassignment of a command that has a longer grace period.
 """
-LAST_UPLOAD_S: Final = 10.0
-"""How long a stopping worker uploads logs. It sends the rest after its next start."""
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
@@ -140,7 +134,7 @@ class WorkerProgram:
         self._clock = clock
         self._run = run
         self._logs = logs
-        self._uploader = LogUploader(logs, self._upload, logs.delete) if logs else None
+        self._backlog = LogBacklog(logs, link, self._path, self._is_running) if logs else None
         self._session = new_request_id()
         self._running: dict[HeldAttempt, _RunningCommand] = {}
         self._turn = 1
@@ -178,7 +172,8 @@ class WorkerProgram:
             await self._deregister()
             uploading.cancel()
             await asyncio.wait({uploading})
-            await self._upload_rest()
+            if self._backlog:
+                await self._backlog.upload_rest()
         finally:
             tasks = claiming, stopping, reporting, renewing, uploading
             for task in tasks:
@@ -223,6 +218,13 @@ class WorkerProgram:
     @property
     def _path(self) -> str:
         return f"/api/v1/workers/{self._settings.name}"
+
+    async def _upload_forever(self) -> None:
+        if self._backlog:
+            await self._backlog.run()
+
+    def _is_running(self, log_id: LogId) -> bool:
+        return HeldAttempt(*log_id) in self._running
 
     # ---- claiming runs -----------------------------------------------------------------------
 
@@ -433,38 +435,6 @@ class WorkerProgram:
             await self._link.call(
                 "POST", f"{self._path}/report", Report(wrote=tuple(wrote)), ReportResponse
             )
-
-    # ---- logs --------------------------------------------------------------------------------
-
-    async def _upload_forever(self) -> None:
-        """Upload logs as they grow, beginning with those that an earlier process left."""
-        logs, uploader, loop = self._logs, self._uploader, asyncio.get_running_loop()
-        if logs is None or uploader is None:
-            return
-
-        def on_change(log_id: LogId) -> None:
-            with suppress(RuntimeError):  # the worker has stopped
-                loop.call_soon_threadsafe(uploader.offer, log_id)
-
-        logs.on_change = on_change
-        for file in await asyncio.to_thread(list, logs.files()):
-            if HeldAttempt(*file.id) not in self._running:
-                notice = "the worker stopped here, and any later output is missing"
-                with suppress(OSError):  # it is then uploaded as it is
-                    await loop.run_in_executor(
-                        logs.executor, finish_abandoned, logs, file.id, notice
-                    )
-            uploader.offer(file.id)
-        await uploader.run()
-
-    async def _upload(self, pieces: list[Piece]) -> list[int]:
-        path = f"{self._path}/logs"
-        return (await self._link.call("POST", path, LogUpload(pieces), LogUploadResponse)).sizes
-
-    async def _upload_rest(self) -> None:
-        if self._uploader and self._uploader.pending:
-            with suppress(ChronosError, TimeoutError):
-                await asyncio.wait_for(self._uploader.flush(), LAST_UPLOAD_S)
 
 
 def _cancel_once(task: asyncio.Task[None]) -> None:

@@ -1,0 +1,178 @@
+"""Nodes and workers write many times what their disks hold, and start again afterwards."""
+
+import json
+import os
+from contextlib import ExitStack, suppress
+
+import pytest
+
+from engine.core.clock import SystemClock
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.store import FOLDER, LogId, LogStore
+from tests.kit.cluster import HTTP, Cluster, wait_for
+from tests.kit.disks import fill, small_disk
+from tests.kit.workers import WorkerProcess
+
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
+
+MEGABYTES, INODES = 100, 400
+LOG_BYTES = 2_000_000
+ON_WORKER = {"labels": {"pool": "test"}}
+
+
+@pytest.fixture
+def stack():
+    with ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def start_nodes(tmp_path, stack):
+    def start(count):
+        config = tmp_path / "chronos.yaml"
+        config.write_text(json.dumps({"dispatcher": {"commands": {"modes": ["host"]}}}))
+        nodes = Cluster(tmp_path, count)
+        for node in nodes.nodes:
+            node.flags = ("--config", str(config))
+            stack.enter_context(small_disk(node.data_dir, MEGABYTES, INODES))
+            (node.data_dir / "node.log").symlink_to(tmp_path / f"{node.name}.log")
+        stack.callback(nodes.stop)
+        nodes.start()
+        return nodes
+
+    return start
+
+
+@pytest.fixture
+def start_worker(tmp_path, stack):
+    def start(nodes):
+        stack.enter_context(small_disk(tmp_path / "w1", MEGABYTES, INODES))
+        (tmp_path / "w1/worker.log").symlink_to(tmp_path / "w1.log")
+        worker = WorkerProcess(tmp_path, "w1", *nodes.nodes).start()
+        stack.callback(worker.stop)
+        return worker
+
+    return start
+
+
+def add_job(node, name, line, **options):
+    job = {"name": name, "schedule": "@manually", "concurrency": "allow", "timeout": "10m"}
+    dispatch = {"type": "command", "command": {"run": line, **options}}
+    node.request("POST", "/api/v1/jobs", json=job | {"dispatch": dispatch})
+
+
+def run(node, name, count=1):
+    """Run a job several times at once, check that each run succeeds, and return the last."""
+    runs = [
+        node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"] for _ in range(count)
+    ]
+    for run_id in runs:
+        path = f"/api/v1/executions/{run_id}"
+        wait_for(
+            lambda path=path: node.request("GET", path)["status"] not in ("pending", "running")
+        )
+        assert node.request("GET", path)["status"] == "success"
+    return runs[-1]
+
+
+def log_of(node, run_id):
+    return HTTP.get(f"{node.url}/api/v1/executions/{run_id}/logs/download", timeout=60).content
+
+
+def alarms(node):
+    return {each["code"]: each["message"] for each in node.status()["alarm_details"]}
+
+
+def restart(nodes):
+    nodes.stop()
+    nodes.start()
+    return nodes.leader()
+
+
+def test_ten_times_the_bytes_of_three_nodes_and_a_worker(start_nodes, start_worker):
+    nodes = start_nodes(3)
+    start_worker(nodes)
+    leader = nodes.leader()
+    add_job(leader, "on-node", f"head -c {LOG_BYTES} /dev/urandom")
+    add_job(leader, "on-worker", f"head -c {LOG_BYTES} /dev/urandom", **ON_WORKER)
+    first = run(leader, "on-node")
+    for _ in range(10 * MEGABYTES * 2**20 // LOG_BYTES // 2):
+        latest = run(leader, "on-node"), run(leader, "on-worker")
+    for node in nodes.nodes:
+        for run_id in latest:
+            wait_for(lambda node=node, run_id=run_id: len(log_of(node, run_id)) == LOG_BYTES)
+    leader = restart(nodes)
+    assert len(log_of(leader, run(leader, "on-worker"))) == LOG_BYTES
+    assert leader.request("GET", f"/api/v1/executions/{first}/logs")["state"] == "excerpt"
+
+
+def test_ten_times_the_inodes(start_nodes, start_worker):
+    nodes = start_nodes(1)
+    start_worker(nodes)
+    node = nodes.leader()
+    add_job(node, "on-node", "echo done")
+    add_job(node, "on-worker", "echo done", **ON_WORKER)
+    first = run(node, "on-node")
+    for _ in range(10 * INODES // 20):
+        latest = run(node, "on-node", 10), run(node, "on-worker", 10)
+    node = restart(nodes)
+    for run_id in (first, *latest):
+        assert node.request("GET", f"/api/v1/executions/{run_id}/logs")["state"] == "complete"
+    rows = {"sql": "SELECT count(*) FROM executions WHERE status = 'success' AND warnings = []"}
+    wait_for(lambda: node.request("POST", "/api/v1/sql", json=rows)["rows"] == [[10 * INODES + 1]])
+
+
+@pytest.mark.parametrize("size", [10, 1_000_000], ids=["inodes", "bytes"])
+def test_a_node_whose_disk_the_logs_of_0_1_4_have_filled_starts(start_nodes, size):
+    nodes = start_nodes(1)
+    node = nodes.leader()
+    add_job(node, "load", "echo done")
+    kept = run(node, "load")
+    nodes.stop()
+    old = LogStore(node.data_dir / FOLDER, SystemClock())
+    with suppress(OSError):
+        for number in range(INODES):
+            log = LogId(f"exe_{number:020}", 1)
+            old.append(log, encode_text(os.urandom(size), 1, Stream.STDOUT) + END)
+            os.utime(old.path(log), (number + 1, number + 1))
+    if size > 10:
+        fill(node.data_dir / "rest")
+    assert 0 in old.disk().free
+    nodes.start()
+    assert (log_of(node, run(node, "load")), log_of(node, kept)) == (b"done\n", b"done\n")
+
+
+def test_a_worker_limits_the_logs_that_a_full_node_refuses(start_nodes, start_worker, tmp_path):
+    nodes = start_nodes(1)
+    start_worker(nodes)
+    node, other = nodes.leader(), nodes.nodes[0].data_dir / "other"
+    add_job(node, "load", f"head -c {LOG_BYTES} /dev/urandom", output=10, **ON_WORKER)
+    run(node, "load")
+    other.write_bytes(bytes(LogStore(node.data_dir, None).disk().free.size - (4 << 20)))
+    assert "other (" in wait_for(lambda: alarms(node).get("disk_almost_full"))
+    for _ in range(MEGABYTES * 2**20 // LOG_BYTES):
+        run(node, "load")
+    assert "the worker w1 deleted" in wait_for(lambda: alarms(node).get("logs_dropped"))
+    wait_for(LogStore(tmp_path / "w1", None).has_space)
+    latest = run(node, "load")
+    other.unlink()
+    wait_for(lambda: len(log_of(node, latest)) == LOG_BYTES)
+
+
+def test_a_node_fetches_the_logs_that_it_missed(start_nodes):
+    nodes = start_nodes(3)
+    leader, absent = nodes.leader(), nodes.followers()[0]
+    add_job(leader, "load", "echo done")
+    copies = LogStore(absent.data_dir / FOLDER, SystemClock())
+    first = LogId(run(leader, "load"), 1)
+    wait_for(lambda: copies.is_finished(first))
+    absent.stop()
+    missed = LogId(run(leader, "load"), 1)
+    others = [node for node in nodes.nodes if node is not absent]
+    wait_for(lambda: all(log_of(node, missed.execution_id) == b"done\n" for node in others))
+    for node in others:  # a node sends the logs of the last ten minutes again
+        node.stop()
+        with LogStore(node.data_dir / FOLDER, SystemClock()).borrow(missed) as path:
+            os.utime(path, (path.stat().st_mtime - 900,) * 2)
+    nodes.start()
+    wait_for(lambda: copies.is_finished(missed))
