@@ -47,7 +47,7 @@ def secrets_of(request: Request) -> tuple[str, ...]:
 def redact(text: str, secrets: Iterable[str]) -> str:
     """Redact a text that users read. It may be truncated, so parts of secrets are masked too."""
     values = tuple(filter(None, secrets))
-    return _masked(text, _matcher(values).find(text)) if values and text else text
+    return _masked(text, _text_matcher(values).find(text)) if values and text else text
 
 
 def redact_data(text: str, secrets: tuple[str, ...]) -> str:
@@ -72,7 +72,7 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
     if not secrets:
         return result
     trace = result.trace
-    if _matcher(secrets).may_match_json(trace):
+    if _text_matcher(secrets).may_match_json(trace):
         steps = msgspec.json.decode(trace)
         steps = [[*step[:2], *_redact_json(step[2:], secrets)] for step in steps]
         trace = msgspec.json.encode(steps).decode()
@@ -121,6 +121,14 @@ def _matcher(secrets: tuple[str, ...]) -> SecretMatcher:
     return SecretMatcher(secrets)
 
 
+@lru_cache(maxsize=1024)
+def _text_matcher(secrets: tuple[str, ...]) -> SecretMatcher:
+    """Return the matcher for texts that users read, which also finds the password of a URL."""
+    from engine.dispatch.secrets.secret_matcher import passwords_in  # as above
+
+    return _matcher((*secrets, *(word for secret in secrets for word in passwords_in(secret))))
+
+
 def _masked(text: str, spans: Iterable[Span]) -> str:
     """Replace each span of the text with `***`. Spans must be sorted and must not overlap."""
     parts, position = [], 0
@@ -135,7 +143,7 @@ class StreamRedactor:
 
     def __init__(self, secrets: Iterable[str]):
         values = tuple(filter(None, secrets))
-        self._matcher = _matcher(values) if values else None
+        self._matcher = _text_matcher(values) if values else None
         self._buffer = ""
         self._returned = 0
         """Length of the buffer prefix that was already returned and is kept only for matching."""

@@ -34,6 +34,9 @@ BLOCK: Final = 32
 _ESCAPE_REST_MAX: Final = 24
 _ESCAPE_REST: Final = re.compile(r"[\\%u0-9a-fA-F\udc00-\udfff\ufffd]*[nrt]?")
 """The remainder of an escape or a UTF-8 sequence whose beginning was cut off."""
+_PASSWORD: Final = re.compile(
+    r"://[^\s/:]*:([^\s/]+)@|(?:^|[\s?&;])(?:password|pwd)=(?:'([^']+)'|([^\s&;]+))", re.IGNORECASE
+)
 
 
 class SecretMatcher:
@@ -125,10 +128,28 @@ class SecretMatcher:
         self, text: str, depth: int = DEPTH
     ) -> Iterator[tuple[TextView, set[str], Iterable[tuple[str, str, str]]]]:
         """Yield each decoding of a text, with the encoded secrets and fragments to search for."""
-        for view in TextView(text).decodings(depth):
-            yield view, self._exact, ()
-            if self._compact:
-                yield view.without_whitespace(), self._compact, self._blocks
+        for decoded in TextView(text).decodings(depth):
+            has_codes = "\x1b" in decoded.text
+            for view in (decoded, decoded.without_terminal_codes()) if has_codes else (decoded,):
+                yield view, self._exact, ()
+                if self._compact:
+                    yield view.without_whitespace(), self._compact, self._blocks
+
+
+def passwords_in(secret: str) -> Iterator[str]:
+    """Yield the passwords in a URL or connection string, which programs often print alone.
+
+    One that is also another part of it, such as the user's name, is an ordinary word in a log.
+
+    >>> [*passwords_in("postgresql://etl:s3cr%40t@db/shop"), *passwords_in("host=db password=abcd")]
+    ['s3cr%40t', 'abcd']
+    >>> [*passwords_in("postgresql://shop:shop@db/shop")]
+    []
+    """
+    for match in _PASSWORD.finditer(secret):
+        password = match[match.lastindex or 0]
+        if secret.count(password) == 1:
+            yield password
 
 
 def _plain_forms(secret: str) -> set[str]:

@@ -14,7 +14,7 @@ from urllib.parse import unquote
 _ESCAPE: Final = re.compile(
     r"""(
         \\(?: u[dD][89abAB]H{2}\\u[dD][c-fC-F]H{2} | u(?![dD][89abAB])H{4} | xH{2}
-            | [bfnrt] | [^\w%\r\n] )
+            | [0-3][0-7]{2} | [bfnrt] | [^\w%\r\n] )
       | %(?: [0-7]H | [cdCD]H%H{2} | [eE]H(?:%H{2}){2} | [fF]H(?:%H{2}){3} )
     )""".replace("H", "[0-9a-fA-F]"),
     re.VERBOSE,
@@ -22,7 +22,7 @@ _ESCAPE: Final = re.compile(
 """One character as a backslash escape of JSON, Python or a shell, or as percent-encoded UTF-8."""
 _CUT_ESCAPE: Final = re.compile(
     r"""(?:
-        (?:\\u[dD][89abAB]H{2})? (?:\\(?:uH{0,3}|xH?)?)?
+        (?:\\u[dD][89abAB]H{2})? (?:\\(?:uH{0,3}|xH?|[0-3][0-7]?)?)?
       | (?:%[c-fC-F]H(?:%H{2}){0,2})? (?:%H?)?
       | \ufffd
     )\Z""".replace("H", "[0-9a-fA-F]"),
@@ -30,6 +30,8 @@ _CUT_ESCAPE: Final = re.compile(
 )
 """A truncated escape or UTF-8 sequence. It matches the empty string too."""
 _CUT_ESCAPE_MAX: Final = 11
+_TERMINAL_CODE: Final = re.compile(r"(\x1b(?:\[[0-?]*[ -/]*(?:[@-~]|\Z)|\(B|\(?\Z))")
+"""A code that colors text or moves the cursor. It may be truncated by the end of the text."""
 _WHITESPACE: Final = re.compile(r"([\s+]+)")
 _ASCII_WHITESPACE: Final = bytes(code for code in range(128) if _WHITESPACE.match(chr(code)))
 
@@ -72,6 +74,17 @@ class TextView:
             after[-1] = after[-1][: cut.start()]
         if len(decoded := "".join(after)) < len(text):
             yield from TextView(decoded, self, lambda: (before, after)).decodings(depth - 1)
+
+    def without_terminal_codes(self) -> TextView:
+        r"""Return the text as a terminal or an alert shows it.
+
+        >>> TextView("to\x1b[01;31m\x1b[Kken\x1b[0").without_terminal_codes().text
+        'token'
+        """
+        before = _TERMINAL_CODE.split(self.text)
+        after = before.copy()
+        after[1::2] = [""] * (len(before) // 2)
+        return TextView("".join(after), self, lambda: (before, after))
 
     def without_whitespace(self) -> TextView:
         """Return the text without whitespace, so that a secret split across lines is still found.
@@ -120,4 +133,6 @@ def _unescape(escape: str) -> str:
         return unquote(escape)[0]
     if escape[1] == "x":
         return chr(int(escape[2:], 16))
+    if escape[1] in "0123":
+        return chr(int(escape[1:], 8))
     return str(json.loads(f'"{escape}"')) if escape[1] in "ubfnrt" else escape[1]

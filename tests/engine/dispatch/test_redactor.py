@@ -164,3 +164,35 @@ def test_the_traceback_of_a_protocol_is_logged_without_secrets():
 @pytest.mark.parametrize("quoted", ["'Tr0ub'\\''ador-zq81kd'", "'Tr0ub'\"'\"'ador-zq81kd'"])
 def test_a_secret_that_a_shell_has_quoted_is_masked(quoted):
     assert redact(f"+ test -n {quoted}\n", ["Tr0ub'ador-zq81kd"]) == "+ test -n '***'\n"
+
+
+@pytest.mark.parametrize(
+    ("secret", "text", "expected"),
+    [
+        (
+            "https://etl:hunter22@feed.invalid/a",
+            "port: 'hunter22@feed.invalid'",
+            "port: '***@feed.invalid'",
+        ),
+        ("postgresql://etl:p%40ss%2Fw@db/shop", "{'password': 'p@ss/w'}", "{'password': '***'}"),
+        ("mysql://etl:p@ssw0rd@db/shop", "+ PASS=p@ssw0rd\n", "+ PASS=***\n"),
+        ("redis://:hunter22@cache:6379/0", "AUTH hunter22.", "AUTH ***."),
+        ("Server=db;Uid=etl;Pwd=hunter22;", "using hunter22!", "using ***!"),
+        ("host=db password='two words' user=etl", "<two words>", "<***>"),
+        ("postgresql://postgres:postgres@db/a", "postgres is up", "postgres is up"),
+        ("https://feed.invalid:8443/a@b", "port 8443/a", "port 8443/a"),
+        ("tok_12345", "a tok\x1b[01;31m\x1b[K_123\x1b[m\x1b[K45.", "a ***."),
+        ("tok_12345", "a \x1b[1mtok_\x1b(B\x1b[m12345\x1b[0m\n", "a \x1b[1m***\x1b[0m\n"),
+        ("tok_" + "1234567890" * 3, "(tok_12\x1b[1m34567890\n" + "1234567890" * 2 + ")", "(***)"),
+        ("p@ss/w0rd:é$9Kq", "X=$'p@ss/w0rd:\\303\\251$9Kq'", "X=$'***'"),
+    ],
+)
+def test_a_password_alone_a_colored_secret_and_octal_escapes_are_masked(secret, text, expected):
+    assert redact(text, [secret]) == expected
+    assert streamed(text, [secret]) == expected
+    for split in range(1, len(text)):
+        assert streamed([text[:split], text[split:]], [secret]) == expected
+
+
+def test_the_password_of_a_url_stays_in_data():
+    assert redact_data('{"mode": "test"}', ("amqp://etl:test@mq",)) == '{"mode": "test"}'
