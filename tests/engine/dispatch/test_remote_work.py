@@ -3,13 +3,15 @@
 import asyncio
 import random
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import pytest
 
 from engine.core.clock import SystemClock
 from engine.dispatch.commands.output import Output
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.protocols.kubernetes.logs import LineSplitter
+from engine.dispatch.protocols.kubernetes.logs import LineSplitter, PodLogs
+from engine.dispatch.protocols.kubernetes.pods import Log
 from engine.dispatch.remote.log import RemoteLog
 from engine.dispatch.remote.reconciler import Reconciler
 from engine.dispatch.remote.work import RemoteWork, Throttled, Unreachable
@@ -169,3 +171,25 @@ async def test_a_log_is_whole_however_its_streams_break(seed):
         await log.read(open_log)
     received = output.final_text().encode()
     assert (received, log.has_gap) == (b"".join(text for _, text in lines), False)
+
+
+async def test_a_kubelet_that_cannot_follow_a_log_leaves_it_unchanged():
+    lines = []
+
+    async def log(_path, _query, *, follows):
+        yield b"".join(lines)
+        if follows:
+            yield b"failed to create fsnotify watcher: too many open files"
+
+    output, pod_log = Output(10_000, WatchedLog(), ()), Log("pod", "main", 0)
+    request = SimpleNamespace(execution=SimpleNamespace(captures_output=True), secrets={})
+    logs = PodLogs(SimpleNamespace(api=SimpleNamespace(log=log)), "/pods", request, output)
+    pod = SimpleNamespace(name="pod", is_deleted=False, is_active=True, logs=[pod_log])
+    for second in range(3):
+        lines.append(b"2027-01-01T00:00:0%d.5Z row %d\n" % (second, second))
+        await logs.read([pod], is_live=True)
+        assert "too many open files" in logs.error
+    pod.is_active = False
+    await logs.read([pod])
+    assert (output.final_text(), logs.error) == ("row 0\nrow 1\nrow 2\n", "")
+    assert "row 2" in logs.step_output(pod)

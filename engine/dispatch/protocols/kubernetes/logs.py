@@ -23,6 +23,7 @@ from engine.model.workflows.step_output import unavailable
 POLL_INTERVAL_S: Final = 30.0
 """How often a log is read while all of its cluster's streams are in use."""
 _TIMESTAMP_BYTES_MAX: Final = 36
+_ERROR_BYTES_MAX: Final = 200
 
 
 class PodLogs:
@@ -96,17 +97,26 @@ class PodLogs:
         query = {"container": log.container, "timestamps": "true"}
         if since:
             query["sinceTime"] = f"{datetime.fromtimestamp(since, UTC):%Y-%m-%dT%H:%M:%SZ}"
-        lines = LineSplitter()
+        lines = LineSplitter(is_followed=follows)
         stream = self._cluster.api.log(f"{self._path}/{log.pod}/log", query, follows=follows)
         async with aclosing(stream):
             async for data in stream:
                 yield lines.take(data)
+                if lines.server_error:  # the log is polled instead
+                    raise Refusal(f"the node cannot follow the log: {lines.server_error}")
 
 
 class LineSplitter:
-    """Splits a pod's log stream into pieces of lines. Each line begins with a timestamp."""
+    """Splits a pod's log stream into pieces of lines. Each line begins with a timestamp.
 
-    def __init__(self) -> None:
+    Attributes:
+        server_error: the beginning of a line without one. A kubelet that cannot follow a log has
+            already sent its status, so it reports the error there.
+    """
+
+    def __init__(self, *, is_followed: bool = False) -> None:
+        self._is_followed = is_followed
+        self.server_error = ""
         self._pending = b""
         self._is_within_line = False
 
@@ -122,6 +132,9 @@ class LineSplitter:
         entries: Entries = []
         for piece in pieces:
             timestamp, text = (None, piece) if self._is_within_line else split_timestamp(piece)
+            if self._is_followed and not (timestamp or self._is_within_line):
+                self.server_error = text[:_ERROR_BYTES_MAX].decode(errors="replace").strip()
+                break
             entries.append((timestamp, text, Stream.STDOUT))  # Kubernetes merges the streams
             self._is_within_line = not piece.endswith(b"\n")
         return entries
