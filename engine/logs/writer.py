@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections import deque
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from contextlib import suppress
 from typing import Final
@@ -117,6 +119,25 @@ class LogWriter:
             )
         self._is_closed = True
 
+    async def suspend(self) -> int:
+        """Close the log so that another process can resume it, and return the bytes it lacks."""
+        self.close(is_finished=False)
+        if self._file is None or self._closing is None:
+            return 0
+        await asyncio.shield(asyncio.wrap_future(self._closing))
+        return self._file.missing
+
+    async def resume(self, missing_bytes: int, read: Callable[[Iterable[bytes]], None]) -> None:
+        """Continue the log that another process began, after passing its text to `read`.
+
+        Call this before anything is written. `read` is called in a thread.
+        """
+        if self._file:
+            self._file.missing = missing_bytes
+            self.written, self.tail = await self._loop.run_in_executor(
+                self._file.store.executor, self._file.reopen, read
+            )
+
     async def finish(
         self, report: AttemptReport = NO_REPORT, *, finds_cause: bool = False
     ) -> AttemptReport:
@@ -140,10 +161,24 @@ class _FrameSink:
         self._log = log
         self._is_open = False
         self._held: deque[tuple[bytes, list[Mark]]] = deque()
-        self._held_bytes = self._size = self._missing = self._gap = 0
+        self._held_bytes = self._size = self.missing = self._gap = 0
         self._ends_line = True
         self._obstacle = ""
         self.is_at_limit = False
+
+    def reopen(self, read: Callable[[Iterable[bytes]], None]) -> tuple[int, bytes]:
+        """Continue an existing log after its last whole frame, and return its size and its tail."""
+        with suppress(OSError):  # the log then begins anew
+            if reader := self.store.open(self._log):
+                with reader, self.store.borrow(self._log) as path:
+                    os.truncate(path, reader.frames[-1].end_position if reader.frames else 0)
+                    read(reader.read(0, reader.size))
+                    tail = b"".join(reader.read(max(0, reader.size - TAIL_BYTES), TAIL_BYTES))
+                self.store.writing.add(self._log)
+                self._is_open, self._size = True, reader.size
+                self._ends_line = not tail or tail.endswith(b"\n")
+                return self._size, tail
+        return 0, b""
 
     def add(self, text: bytes, marks: list[Mark]) -> None:
         """Store a frame, or hold it if that is not possible now."""
@@ -187,7 +222,7 @@ class _FrameSink:
         size = len(self._held.popleft()[0])
         self._held_bytes -= size
         self._gap += size
-        self._missing += size
+        self.missing += size
 
     def _write_held(self) -> None:
         if self._gap:
@@ -219,12 +254,12 @@ class _FrameSink:
     def with_size(self, report: AttemptReport) -> AttemptReport:
         """Add the size of the closed log, with a warning if output is missing."""
         report = structs.replace(
-            report, log=LogSummary(size_bytes=self._size, missing_bytes=self._missing)
+            report, log=LogSummary(size_bytes=self._size, missing_bytes=self.missing)
         )
-        if not self._missing:
+        if not self.missing:
             return report
         reason = self._obstacle or "the disk could not be written"
-        return report.with_warnings(f"{self._missing:,} bytes of the log are missing: {reason}")
+        return report.with_warnings(f"{self.missing:,} bytes of the log are missing: {reason}")
 
     def with_cause(self, report: AttemptReport) -> AttemptReport:
         """Add the line that explains the failure, unless the log's end could not be stored."""

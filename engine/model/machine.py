@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from engine.core.ids import Instant
 
@@ -20,6 +20,7 @@ class Machine(Struct, frozen=True, kw_only=True):
         directory_id: a random ID in the worker's data directory, which a copy of it shares.
         directory: the path of that directory.
         limits_all: the operator has set the worker's slots, so they also limit `as_cron` jobs.
+        started_us: when the worker's process started, by the machine's monotonic clock.
     """
 
     users: tuple[str, ...] = ()
@@ -31,6 +32,14 @@ class Machine(Struct, frozen=True, kw_only=True):
     directory_id: str = ""
     directory: str = ""
     limits_all: bool = False
+    started_us: Annotated[int, Meta(ge=0, le=1 << 62)] | UnsetType = UNSET
+
+    def precedes(self, other: Machine) -> bool:
+        """Return whether this process had the same data directory before the other one."""
+        is_same_place = self.directory_id == other.directory_id and not self.may_be_clone_of(other)
+        if self.started_us is UNSET or other.started_us is UNSET:
+            return False
+        return is_same_place and bool(self.boot_id) and self.started_us < other.started_us
 
     def may_be_clone_of(self, other: Machine) -> bool:
         """Return whether this worker has the other's data, in another place or after a reboot."""

@@ -136,6 +136,7 @@ class Rules:
         self.retries_unconfirmed_work: Final = level >= 6
 
         # Not released yet.
+        self.hands_over_commands: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
         self.shows_behavior_in_documents: Final = level >= 7
 

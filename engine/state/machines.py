@@ -20,7 +20,7 @@ from engine.model.machine import Machine
 from engine.model.resource import SCALER
 from engine.model.runs.execution import Execution, Trigger
 from engine.state.state import State
-from engine.state.worker_registry import Worker
+from engine.state.worker_registry import SILENCE_US, Worker
 from engine.timing.parse import is_reboot
 
 RESTART_US: Final = 10 * SECOND_US
@@ -52,10 +52,13 @@ def why_missed(state: State, job: Job, run: Execution, at: Instant) -> str:
         other.trigger is Trigger.SCHEDULE and other.scheduled_us > run.scheduled_us
         for other in (state.executions[key] for key in state.open_by_job[job.id])
     )
-    is_late = limit_us and at - run.due_us > limit_us and not _spans_restart(state, job, run, at)
-    if is_superseded or is_late:
-        return f"missed: its machine was away (missed_run_policy {policy})"
-    return ""
+    is_late = limit_us and at - run.due_us > limit_us
+    if not (is_superseded or is_late):
+        return ""
+    may_be_excused = state.rules.hands_over_commands or not is_superseded
+    if may_be_excused and _spans_restart(state, job, run, at):
+        return ""
+    return f"missed: its machine was away (missed_run_policy {policy})"
 
 
 def _copies_at_limit(state: State, job: Job, workers: list[Worker]) -> int:
@@ -93,9 +96,13 @@ def _spans_restart(state: State, job: Job, run: Execution, at: Instant) -> bool:
     )
 
 
-def on_machine(worker: Worker, machine: Machine, earlier: Worker | None) -> Worker:
+def on_machine(state: State, worker: Worker, machine: Machine, earlier: Worker | None) -> Worker:
     """Return a new worker process with its machine, and note if it is a quick restart."""
-    if earlier and worker.since_us - earlier.heard_us <= RESTART_US:
+    # A process that has left commands does not deregister, and may be away until it is silent.
+    was_registered = state.rules.hands_over_commands and worker.name in state.workers.known
+    is_same_boot = earlier and earlier.machine and earlier.machine.boot_id == machine.boot_id
+    away_us_max = SILENCE_US if was_registered and is_same_boot else RESTART_US
+    if earlier and worker.since_us - earlier.heard_us <= away_us_max:
         worker = structs.replace(worker, first_since_us=earlier.first_since_us or earlier.since_us)
     return structs.replace(worker, machine=machine)
 

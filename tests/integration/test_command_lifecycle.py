@@ -3,9 +3,12 @@
 import os
 import signal
 import subprocess
+from datetime import datetime
+from itertools import pairwise
 
 import pytest
 
+from engine.core.clock import SystemClock, to_datetime
 from engine.core.system.processes import descendants, send
 from tests.docs.test_systemd import directives, postrotate_commands
 from tests.kit.cluster import cluster, wait_for
@@ -14,6 +17,7 @@ from tests.kit.workers import WorkerProcess
 
 pytestmark = pytest.mark.slow
 
+POOL = {"pool": "test"}
 IN_TURN = ["start", "terminated", "start"]
 
 
@@ -74,18 +78,97 @@ def test_a_killed_node_repeats_a_command_only_after_it_has_ended(node, tmp_path)
     assert ended(node, run)["status"] == "success"
 
 
-def test_a_killed_worker_repeats_a_command_only_after_it_has_ended(node, tmp_path):
-    worker = WorkerProcess(tmp_path, "w1", node).start()
+@pytest.fixture
+def worker(node, tmp_path):
+    process = WorkerProcess(tmp_path, "w1", node).start("--grace", "0s")
+    yield process
+    (tmp_path / "finish").touch()
+    process.stop()
+
+
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+def test_a_command_finishes_once_although_its_worker_restarts(node, worker, tmp_path, ending):
+    command = RecordedCommand(node, tmp_path, labels=POOL, guarantee="at_most_once")
+    run = command.start(node)
+    for restarts in (1, 2):
+        assert not getattr(worker, ending)()
+        worker.start("--grace", "0s")
+        wait_for(lambda n=restarts: worker.log().count("worker registered") > n)
+    command.finish()
+    execution = ended(node, run)
+    assert (execution["status"], execution["attempts"]) == ("success", 1)
+    assert execution["response"] == "finished\n" or ending == "kill"
+    assert command.events == ["start", "finished"]
+
+
+def test_a_result_waits_for_a_worker_that_returns_late(node, worker, tmp_path):
+    command = RecordedCommand(node, tmp_path, labels=POOL, guarantee="at_most_once")
+    run = command.start(node)
+    assert worker.stop() == 0
+    command.finish()
+    wait_for(lambda: [*tmp_path.glob("w1/left-commands/*.result")])
+    worker.start()
+    execution = ended(node, run)
+    assert (execution["status"], execution["response"]) == ("success", "finished\n")
+
+
+def test_a_command_that_was_taken_over_can_be_cancelled(node, worker, tmp_path):
+    command = RecordedCommand(node, tmp_path, labels=POOL)
+    run = command.start(node)
+    worker.stop()
+    node.request("POST", f"/api/v1/executions/{run}/cancel")
+    worker.start()
+    assert ended(node, run)["status"] == "cancelled"
+    assert command.events == ["start", "terminated"]
+
+
+def test_an_interrupted_worker_terminates_its_commands(node, worker, tmp_path):
+    command = RecordedCommand(node, tmp_path, labels=POOL, guarantee="at_most_once")
+    run = command.start(node)
+    assert worker.stop(signal.SIGINT) == 0
+    assert command.events == ["start", "terminated"]
+    assert ended(node, run)["status"] == "unknown"
+    worker.start()
+    wait_for(lambda: worker.log().count("worker registered") == 2)
+
+
+def test_a_replacement_repeats_a_command_only_after_it_has_ended(node, worker, tmp_path):
+    command = RecordedCommand(node, tmp_path, labels=POOL)
+    command.start(node)
+    worker.kill()
+    replacement = WorkerProcess(tmp_path / "elsewhere", "w1", node).start()
     try:
-        command = RecordedCommand(node, tmp_path, labels={"pool": "test"})
-        command.start(node)
-        worker.kill()
-        worker.start()
         command.wait_for_starts(2)
         assert command.events == IN_TURN
         command.finish()
     finally:
-        worker.stop()
+        replacement.stop()
+    worker.start()
+    wait_for(lambda: worker.log().count("worker registered") == 2)
+
+
+def test_a_restart_of_a_worker_loses_no_fire_time(node, worker, tmp_path):
+    RecordedCommand(node, tmp_path, labels=POOL).start(node)
+    line = {"run": f'echo "$CHRONOS_SCHEDULED_TIME" >> {tmp_path}/fired', "labels": POOL}
+    document = {"name": "each-second", "schedule": "@every 1s", "command": line}
+    job = node.request("POST", "/api/v1/jobs", json=document)["id"]
+
+    def waiting():
+        runs = node.request("GET", f"/api/v1/executions?job_id={job}&status=pending")
+        return len(runs["executions"])
+
+    def has_fired_each_second():
+        times = sorted(map(datetime.fromisoformat, (tmp_path / "fired").read_text().split()))
+        gaps = {(later - earlier).total_seconds() for earlier, later in pairwise(times)}
+        return times and times[-1] > restarted and gaps == {1}
+
+    wait_for((tmp_path / "fired").exists)
+    worker.stop()
+    wait_for(lambda: waiting() >= 3)
+    restarted = to_datetime(SystemClock().now_us())
+    worker.start()
+    wait_for(has_fired_each_second)
+    node.request("DELETE", f"/api/v1/jobs/{job}")
 
 
 def systemctl(node, verb):

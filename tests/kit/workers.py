@@ -45,13 +45,14 @@ class WorkerProcess:
         return self
 
     def kill(self) -> None:
-        """Kill the worker with SIGKILL, like a power failure."""
+        """Kill the worker with SIGKILL."""
         os.kill(self._process.pid, signal.SIGKILL)
         self._process.wait()
 
-    def stop(self) -> int:
-        """Stop the worker with SIGTERM and return its exit code."""
-        self._process.terminate()
+    def stop(self, number: int = signal.SIGTERM) -> int:
+        """Stop the worker with a signal and return its exit code."""
+        if self._process.poll() is None:
+            os.kill(self._process.pid, number)
         return int(self._process.wait(PATIENCE_S))
 
     def log(self) -> str:

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from engine.core.ids import Instant, execution_id
@@ -82,6 +83,14 @@ class Run:
     """The runs that must end before this one starts, unless the job is edited."""
 
 
+def _is_dated_registration(committed: Committed) -> bool:
+    """A node that does not know the cluster's level yet leaves out a worker's start time."""
+    if committed.kind != "RegisterWorker":
+        return False
+    machine = committed.events[-1].worker.machine
+    return bool(machine) and machine.started_us is not UNSET
+
+
 @dataclass
 class Referee:
     """The model. `facts` holds the entries as first seen; the rest is derived from them."""
@@ -120,6 +129,8 @@ class Referee:
     skips: dict[str, FiresSkipped] = field(default_factory=dict)
     opened: dict[str, list[Instant]] = field(default_factory=dict)
     """The first fire time of each undone skip, until its job is rescheduled."""
+    commands: dict[tuple[str, int], object] = field(default_factory=dict)
+    """The attempts that workers have started, unless they were terminated."""
     _schedules: dict[tuple[str, int], Schedule] = field(default_factory=dict)
     _sent: set[tuple[str, int]] = field(default_factory=set)
 
@@ -184,6 +195,9 @@ class Referee:
         for event in committed.events:
             if isinstance(event, AttemptEnded):
                 seen[f"attempt {event.result.outcome}"] += 1
+                key = event.execution.id, event.execution.attempt
+                is_dropped = key in self.commands and _is_dated_registration(committed)
+                ensure(not is_dropped, f"the result of {key} is lost by a restart of its worker")
             elif isinstance(event, ExecutionEnded):
                 seen[f"end {event.status}"] += 1
             elif isinstance(event, FiresSkipped):

@@ -1,12 +1,14 @@
 """Runs the real worker program with random kills and a lossy network.
 
-Only the network, the disk (which retains every write) and the commands are simulated.
+Only the network, the disk (which retains every write) and the commands are simulated. A command
+outlives its worker, unless the machine loses power.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -16,9 +18,11 @@ from app.features.workers.agent.program import Settings, WorkerProgram
 from app.features.workers.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
 from app.features.workers.writes import WorkerWrites
 from app.writes.refused import Refused
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, InvalidDocument
 from engine.dispatch.commands import Order, Ran
+from engine.dispatch.commands.order import LeftCommand, LeftToSuccessor
 from engine.logs.frames import Stream
+from engine.model.machine import Machine
 from engine.model.runs.execution import AttemptOutcome
 from tests.simulation.node import SimNode, StrictSupervisor
 
@@ -29,6 +33,10 @@ LABELS = {"w1": {"host": "db1"}, "w2": {"host": "db1", "disk": "ssd"}, "w3": {"h
 WANTED = ({"host": "db1"}, {"host": "db1"}, {"disk": "ssd"}, {"host": "web"})
 LOST = 0.1
 """Share of requests, and of responses, that are lost while faults are active."""
+POWER_FAILURES = 0.3
+"""Share of kills that end the commands too."""
+STOPS = 0.3
+"""Share of restarts that begin with SIGTERM."""
 RESPONSE_TIMEOUT_S = 5.0
 
 
@@ -45,7 +53,7 @@ class Disk:
         return list(self._pending.values())[:most]
 
     def add(self, ended: FinishedCommand) -> None:
-        self._pending[ended.execution_id, ended.attempt] = ended
+        self._pending.setdefault((ended.execution_id, ended.attempt), ended)
 
     def mark_delivered(self, results: list[FinishedCommand]) -> None:
         for result in results:
@@ -81,6 +89,8 @@ class SimLink:
         if isinstance(error, Refused):
             field = error.problems[0].field if error.problems else ""
             raise Denied(error.code, error.message, field)
+        if isinstance(error, InvalidDocument):
+            raise Denied("VALIDATION_ERROR", str(error), error.problems[0].field)
         if error is not None:
             raise NoNodeAvailable(str(error))
         return msgspec.json.decode(msgspec.json.encode(task.result()), type=answer)
@@ -98,6 +108,8 @@ class SimLink:
                 labels=registration.labels,
                 version=registration.version,
                 places=registration.places,
+                machine=registration.machine,
+                holds=[(held.execution_id, held.attempt) for held in registration.holds or ()],
                 actor=name,
                 request_id=f"{name}-{registration.session}",
             )
@@ -114,35 +126,96 @@ class SimLink:
 
 
 class SimWorker:
-    """One simulated worker across its restarts."""
+    """One simulated worker across its restarts. It adds its commands to `started`."""
 
-    def __init__(self, world: World, name: str):
+    def __init__(self, world: World, name: str, started: dict | None = None):
+        self._started = {} if started is None else started
         self._world, self._name, self._disk = world, name, Disk()
+        self._shims: dict[tuple[str, int], tuple[Order, asyncio.Task[Ran]]] = {}
+        self._is_dead = False
+        self._handover = asyncio.Event()
 
     async def live(self) -> None:
         """Run the worker, killing and restarting it while faults are active."""
         world = self._world
         StrictSupervisor(world).activate()
-        while True:
-            program = WorkerProgram(
-                Settings(name=self._name, labels=LABELS[self._name], slots=3),
-                SimLink(world, self._name),  # type: ignore[arg-type]  # a partial fake
-                self._disk,  # type: ignore[arg-type]  # as above
-                world.group.nodes[0].clock,
-                self._run,
-            )
-            process = world.loop.create_task(program.serve(asyncio.Event()))
-            life_s = world.random.uniform(0.2, 4.0) if world.hostile else 1e9
-            await asyncio.wait({process}, timeout=life_s)
-            if process.done() and not process.cancelled():
-                error = process.exception()
-                if error is not None and not isinstance(error, ChronosError):
-                    world.fails(error)
-            process.cancel()
-            with contextlib.suppress(BaseException):
-                await process
-            world.referee.seen["a worker is killed"] += 1
-            await asyncio.sleep(world.random.uniform(0.01, 1.0))
+        try:
+            while True:
+                await self._live_once()
+                world.referee.seen["a worker is killed"] += 1
+                if world.random.random() < POWER_FAILURES:
+                    self._end_commands()
+                await asyncio.sleep(world.random.uniform(0.01, 1.0))
+        finally:
+            self._end_commands()
+
+    async def _live_once(self) -> None:
+        world, stop = self._world, asyncio.Event()
+        self._is_dead, self._handover = False, asyncio.Event()
+        started_us = round(world.loop.passed * 1e6)
+        machine = Machine(modes=("host",), boot_id="boot", limits_all=True, started_us=started_us)
+        program = WorkerProgram(
+            Settings(
+                name=self._name, labels=LABELS[self._name], slots=3, grace_s=0, machine=machine
+            ),
+            SimLink(world, self._name),  # type: ignore[arg-type]  # a partial fake
+            self._disk,  # type: ignore[arg-type]  # as above
+            world.group.nodes[0].clock,
+            self._start,
+            leave_commands=self._handover.set,
+        )
+        program.take_over(
+            LeftCommand(order, 0.0, math.inf, self._follow) for order, _ in self._shims.values()
+        )
+        world.referee.seen["a command is taken over"] += len(self._shims)
+        process = world.loop.create_task(program.serve(stop))
+        life_s = world.random.uniform(0.2, 4.0) if world.hostile else 1e9
+        await asyncio.wait({process}, timeout=life_s)
+        if world.random.random() < STOPS:
+            stop.set()
+            await asyncio.wait({process}, timeout=world.random.uniform(0.01, 3.0))
+        if process.done() and not process.cancelled():
+            error = process.exception()
+            if error is not None and not isinstance(error, ChronosError):
+                world.fails(error)
+        self._is_dead = True
+        process.cancel()
+        with contextlib.suppress(BaseException):
+            await process
+
+    def _end_commands(self) -> None:
+        for _, command in self._shims.values():
+            command.cancel()
+        for key in self._shims:
+            del self._started[key]
+        self._shims.clear()
+
+    async def _start(self, order: Order, log, lease: object) -> Ran:
+        key = order.execution_id, order.attempt
+        earlier = (self._started.get((key[0], attempt)) for attempt in range(1, order.attempt))
+        if not all(not task or task.done() for task in earlier):  # the worker would catch an error
+            self._world.fails(AssertionError(f"{key} overlaps with an earlier attempt"))
+        command = self._started[key] = self._world.loop.create_task(self._run(order, log, lease))
+        self._shims[key] = order, command
+        return await self._follow(order, log, lease)
+
+    async def _follow(self, order: Order, _log, _lease: object) -> Ran:
+        key = order.execution_id, order.attempt
+        _, command = self._shims[key]
+        handover = asyncio.create_task(self._handover.wait())
+        try:
+            await asyncio.wait({command, handover}, return_when=asyncio.FIRST_COMPLETED)
+        except asyncio.CancelledError:
+            if not self._is_dead:
+                self._shims.pop(key)[1].cancel()
+                del self._started[key]
+            raise
+        finally:
+            handover.cancel()
+        if not command.done():
+            raise LeftToSuccessor
+        del self._shims[key]
+        return command.result()
 
     async def _run(self, order: Order, log, _lease: object) -> Ran:
         """Simulate a command whose outcome depends on the job's `mood` tag."""

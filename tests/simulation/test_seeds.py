@@ -35,6 +35,7 @@ REACHED = (
     *("NO_LEADER StartExecutions", "NO_LEADER RecoverExecutions", "NO_LEADER BeginBackfill"),
     *("LoseAttempts", "made up for", "ExecutionQueued", "begins after a wait", "skip no"),
     *("AttemptsGiven", "WorkerJoined", "WorkerGone", "a worker is killed", "ReportAttempts"),
+    "a command is taken over",
     *("skip dependencies", "end skipped", "returned unsent", "finished by a former leader"),
     *("CONFLICT UpdateJob", "CONFLICT TriggerJob", "CONFLICT DisableJob", "CONFLICT StartBackfill"),
 )

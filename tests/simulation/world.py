@@ -131,7 +131,8 @@ class World:
         lives = [self.loop.create_task(person.live()) for person in people]
         lives.append(self.loop.create_task(self._vote()))
         if self.has_crew:
-            lives += [self.loop.create_task(SimWorker(self, name).live()) for name in LABELS]
+            workers = (SimWorker(self, name, self.referee.commands) for name in LABELS)
+            lives += [self.loop.create_task(worker.live()) for worker in workers]
         await self._storm(HOSTILE_S / 2)
         if self.random.random() < OUTAGE_SHARE:
             await self._night()

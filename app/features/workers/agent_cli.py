@@ -81,7 +81,7 @@ Grace = Annotated[
     str,
     typer.Option(
         "--grace",
-        help="How long running commands may continue after the worker is asked to stop.",
+        help="How long a stopping worker waits before it leaves its commands to the next one.",
     ),
 ]
 ConfigFile = Annotated[

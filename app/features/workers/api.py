@@ -14,7 +14,7 @@ from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.workers.clones import refuse_clone
+from app.features.workers.clones import refuse_clone, refuse_while_commands_wait
 from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
@@ -116,11 +116,14 @@ def _run_document(view: View, execution: Execution) -> WorkerRun:
 async def register_worker(request: Request, name: str, key: Key) -> Reply[Registered]:
     """Register a worker.
 
-    Runs still held by an earlier process with the same worker name are marked as lost. While that
-    process is still claiming runs, a copy of its machine is refused, and can repeat the request.
+    The runs of an earlier process with the same worker name are marked as lost, except for those
+    in `holds`. A copy of its machine is refused while that process is still claiming runs, and so
+    is any other machine while commands may be waiting for its restart. Both can repeat the request.
     """
     registration = await _read(request, Register)
-    await refuse_clone(node_of(request), name, registration, actor_of(request))
+    node = node_of(request)
+    await refuse_clone(node, name, registration, actor_of(request))
+    await refuse_while_commands_wait(node, name, registration, actor_of(request))
     await (
         services_of(request)
         .gate.writer(WorkerWrites)
@@ -131,11 +134,12 @@ async def register_worker(request: Request, name: str, key: Key) -> Reply[Regist
             version=registration.version,
             places=registration.places,
             machine=registration.machine,
+            holds=[(held.execution_id, held.attempt) for held in registration.holds or ()],
             actor=actor_of(request),
             request_id=key,
         )
     )
-    return answer({"name": name, "silence_s": SILENCE_US / 1e6})
+    return answer({"name": name, "silence_s": SILENCE_US / 1e6, "index": node.view.applied_index})
 
 
 @router.post(

@@ -1,11 +1,11 @@
-"""Keeps a copy of a machine from taking the name of a worker that is still connected."""
+"""Keeps a process from taking the name of a worker that is still connected or has commands."""
 
 from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
 
-from msgspec import Struct
+from msgspec import UNSET, Struct
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -19,6 +19,8 @@ from app.node.context import NodeContext
 from app.node.peers import request_peer
 from app.writes.refused import Refused
 from engine.core.lazy_imports import httpx
+from engine.state.worker_registry import Worker
+from engine.state.workers import runs_by_worker
 
 router = internal_router()
 
@@ -51,12 +53,39 @@ async def refuse_clone(node: NodeContext, name: str, newcomer: Register, actor: 
         or worker.is_silent(node.clock.now_us())
     ):
         return
-    own = node.get(worker_service).is_connected(name, worker.session)
-    others = (_is_connected_to(node, url, name, worker.session) for url in node.peers.urls())
-    if any(await asyncio.gather(own, *others)):
+    if await _is_connected(node, worker):
         # It names no field, so the worker keeps trying instead of exiting.
         remedy = "stop that process, or give this one another name with --name"
         raise Refused("CONFLICT", f"another process is connected as the worker {name}; {remedy}")
+
+
+async def refuse_while_commands_wait(
+    node: NodeContext, name: str, newcomer: Register, actor: str
+) -> None:
+    """Raise `Refused` while commands may be waiting for a worker with another data directory.
+
+    The newcomer cannot take them over, and would repeat them before they have ended. A worker that
+    is still connected ends them itself when it loses its name.
+    """
+    worker = node.view.worker(name)
+    if (
+        not (worker and worker.machine and newcomer.machine)
+        or worker.machine.started_us is UNSET  # an earlier release, whose commands end with it
+        or worker.machine.directory_id == newcomer.machine.directory_id
+        or worker.by != actor
+        or worker.is_silent(node.clock.now_us())
+        or not runs_by_worker(node.view.open_executions())[name]
+    ):
+        return
+    if not await _is_connected(node, worker):
+        raise Refused("CONFLICT", f"waiting for the commands of the former worker {name} to end")
+
+
+async def _is_connected(node: NodeContext, worker: Worker) -> bool:
+    name, session = worker.name, worker.session
+    own = node.get(worker_service).is_connected(name, session)
+    others = (_is_connected_to(node, url, name, session) for url in node.peers.urls())
+    return any(await asyncio.gather(own, *others))
 
 
 async def _is_connected_to(node: NodeContext, url: str, name: str, session: str) -> bool:

@@ -26,13 +26,17 @@ class HeldAttempt(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Register(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A process's request to register under a worker name."""
+    """A process's request to register under a worker name.
+
+    `holds` lists the attempts that it has taken over from the previous process.
+    """
 
     session: str
     labels: dict[str, str]
     version: str = ""
     places: int = 1
     machine: Machine | UnsetType = UNSET
+    holds: tuple[HeldAttempt, ...] | UnsetType = UNSET
 
 
 class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

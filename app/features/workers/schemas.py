@@ -70,6 +70,9 @@ class WorkerDocument(ApiModel):
     version: str = ""
     places: int = 1
     machine: dict[str, Any] = Field({}, description="Its users, modes, time zone and boot.")
+    holds: list[tuple[str, int]] = Field(
+        [], description="The runs and attempts that it has taken over from the previous process."
+    )
 
 
 class Registered(ResponseModel):
@@ -78,6 +81,8 @@ class Registered(ResponseModel):
     name: str
     silence_s: float
     """Seconds without contact after which the worker loses its runs."""
+    index: int
+    """A Raft log entry that is not older than the registration."""
 
 
 class ClaimDocument(ApiModel):

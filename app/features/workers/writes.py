@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -14,6 +14,7 @@ from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import ExecutionId
 from engine.guard.caller import access_of, person_behind
 from engine.model.machine import Machine
 from engine.model.targets.command import Command
@@ -42,6 +43,7 @@ class WorkerWrites:
         actor: str,
         request_id: str,
         machine: Machine | UnsetType = UNSET,
+        holds: Sequence[tuple[ExecutionId, int]] = (),
     ) -> None:
         """Register a process as the worker with the given name.
 
@@ -62,6 +64,10 @@ class WorkerWrites:
             )
         if machine and len(msgspec.json.encode(machine)) > _MACHINE_BYTES_MAX:
             problems.append(Problem("machine", "is too large", "allow all users with *"))
+        if holds and not self._view.rules().hands_over_commands:
+            # The field is that of an older node's error, so that a worker treats both alike.
+            hint = "upgrade all nodes, or end these commands and leave out holds"
+            problems.append(Problem("body", "the cluster cannot hand over commands yet", hint))
         if not labels:
             problems.append(Problem("labels", "are missing", "host=db1"))
         try:  # labels that are invalid in a job could never be selected
@@ -69,6 +75,8 @@ class WorkerWrites:
         except ValidationError as error:
             problems += [problem_of(detail, Command) for detail in error.errors()]
         InvalidDocument.raise_if_any(problems)
+        if machine and not self._view.rules().hands_over_commands:
+            machine = msgspec.structs.replace(machine, started_us=UNSET)
         scope = access_of(actor).where_unconditional("worker:run")
         command = RegisterWorker(
             worker=name,
@@ -77,6 +85,7 @@ class WorkerWrites:
             version=version[:40],
             places=places,
             machine=machine if self._view.rules().knows_machines else UNSET,
+            holds=tuple(holds) or UNSET,
             namespaces=tuple(sorted(scope.names)),
             others=scope.others,
         )

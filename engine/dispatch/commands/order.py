@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -66,6 +66,11 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def log_id(self) -> LogId:
         return LogId(self.execution_id, self.attempt)
+
+    @property
+    def can_outlive_worker(self) -> bool:
+        """Whether the command can continue without its worker, which watches over a sandbox."""
+        return self.options.get("mode") != "sandbox"
 
     @property
     def grace_s(self) -> float:
@@ -154,8 +159,25 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
 RunOrder: TypeAlias = Callable[[Order, "LogWriter", LeaseEnd], Awaitable[Ran]]
 """A function that runs a command order, and terminates the command if it is cancelled.
 
-It writes the command's output to the log, and closes that.
+It writes the command's output to the log, and closes that. The caller records the result before it
+next waits for anything, because the command's shim keeps a copy only until then.
 """
+
+
+class LeftToSuccessor(Exception):
+    """A worker has stopped waiting for a command, which the next worker can take over."""
+
+
+class LeftCommand(NamedTuple):
+    """A command that an earlier worker started. `resume` takes the place of its `RunOrder`.
+
+    `age_s` is the time since its start, or its duration if it has ended.
+    """
+
+    order: Order
+    age_s: float
+    lease_end: float
+    resume: RunOrder
 
 
 def order_of(request: Request) -> Order:

@@ -1,9 +1,8 @@
 """Waits for the commands of a node or worker that was killed.
 
 Each command's supervisor process (its shim) holds a shared lock on a file in the data directory
-until its command has ended, and terminates the command when its owner dies. The next process waits
-for that lock before it joins the cluster, so no attempt is repeated while the previous one is still
-shutting down.
+until its command has ended, or is offered to the next worker. The next process waits for that lock
+before it joins the cluster, so no attempt is repeated while the previous one is still ending.
 """
 
 from __future__ import annotations

@@ -11,12 +11,14 @@ from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.secrets.redactor import StreamRedactor
 from engine.logs.frames import Stream
 from engine.logs.writer import LogWriter
+from engine.model.credentials.redaction import HIDDEN
 
 DISCARDED_BYTES_PER_SECOND: Final = 64 << 20
 """Limits how fast output is read that is not stored, so that it does not occupy a CPU."""
 PARTIAL_LINE_S: Final = 0.2
 PARTIAL_LINE_BYTES_MAX: Final = 64 << 10
 """An unfinished line waits within these limits, so that the other stream does not split it."""
+_MASKED_END_MIN: Final = 4
 _OMISSION_MARKER: Final = "\n[{:>{width}} characters left out]\n"
 
 
@@ -82,6 +84,22 @@ class Output:
             self.is_over = True
         return self.excerpt.text()
 
+    def suspend(self) -> tuple[bytes, bytes]:
+        """Pass on all that has been read, and return the bytes that each stream must hold back."""
+        self._flush()
+        self.is_over = True
+        return self.stdout.held(), self.stderr.held()
+
+    def add_to_excerpt(self, texts: Iterable[bytes]) -> None:
+        """Add the output that an earlier worker has written to the log."""
+        for text in codecs.iterdecode(texts, "utf-8", errors="replace"):
+            self.excerpt.add(text)
+
+    def resume(self, held: tuple[bytes, bytes] | None) -> None:
+        """Continue with what an earlier worker held back, which is None if that was killed."""
+        self.stdout.resume(held[0] if held else None)
+        self.stderr.resume(held[1] if held else None)
+
     def _flush(self, *, is_end: bool = False) -> None:
         for reader in sorted((self.stdout, self.stderr), key=lambda reader: reader.held_since):
             reader.flush(is_end=is_end)
@@ -99,8 +117,10 @@ class StreamReader(asyncio.Protocol):
         self._output = output
         self._stream = stream
         self._redactor = StreamRedactor(secrets) if secrets else None
+        self._secrets = secrets
+        self._may_begin_in_secret = False
         decoder = codecs.getincrementaldecoder("utf-8")
-        self._decode_exactly = decoder(errors="surrogateescape").decode
+        self._exact_decoder = decoder(errors="surrogateescape")
         self._decode = decoder(errors="replace").decode
         self._loop = asyncio.get_running_loop()
         self._source: Source | None = None
@@ -134,6 +154,18 @@ class StreamReader(asyncio.Protocol):
         self._is_paused = True
         self._source.pause_reading()
 
+    def held(self) -> bytes:
+        """Return the bytes that were read last, if they may be the beginning of a secret."""
+        text = self._redactor.held if self._redactor else ""
+        return text.encode(errors="surrogateescape") + self._exact_decoder.getstate()[0]
+
+    def resume(self, held: bytes | None) -> None:
+        """Begin with what another reader of the stream `held`, or None if that is lost."""
+        if held is None:
+            self._may_begin_in_secret = True
+        else:
+            self._add(self._redacted(held))
+
     def drain(self) -> None:
         """Read without pauses from now on."""
         self._is_draining = True
@@ -147,7 +179,9 @@ class StreamReader(asyncio.Protocol):
     def _redacted(self, data: bytes, *, is_end: bool = False) -> bytes:
         if self._redactor is None:
             return data
-        text = self._redactor.feed(self._decode_exactly(data, is_end))
+        if self._may_begin_in_secret:
+            data, self._may_begin_in_secret = _mask_end_of_secret(data, self._secrets), False
+        text = self._redactor.feed(self._exact_decoder.decode(data, is_end))
         return (text + self._redactor.flush() if is_end else text).encode(errors="surrogateescape")
 
     def _add(self, data: bytes) -> None:
@@ -170,6 +204,18 @@ class StreamReader(asyncio.Protocol):
             data += self._redacted(b"", is_end=True)
         self._output.log.write(self._stream, data)
         self._output.excerpt.add(self._decode(data, is_end))
+
+
+def _mask_end_of_secret(data: bytes, secrets: Iterable[str]) -> bytes:
+    """Redact the start of a text if it continues a secret whose beginning is lost.
+
+    >>> _mask_end_of_secret(b"word123 is wrong", ["password123"])
+    b'*** is wrong'
+    """
+    values = (memoryview(secret.encode(errors="replace")) for secret in secrets)
+    ends = (value[start:] for value in values for start in range(len(value) - _MASKED_END_MIN + 1))
+    length = max((len(end) for end in ends if data.startswith(end)), default=0)
+    return HIDDEN.encode() + data[length:] if length else data
 
 
 class Excerpt:

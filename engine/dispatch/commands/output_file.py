@@ -21,29 +21,36 @@ class OutputFile:
 
     It is read through the descriptor that created it, because its owner could replace its path.
 
-    Args:
-        is_pipe: makes it a named pipe, through which a sandbox cannot fill the machine's disk.
+    Attributes:
+        descriptor: None if there is no file.
     """
 
-    def __init__(self, account: Account, *, is_pipe: bool):
+    def __init__(self, descriptor: int | None, path: str = "", *, is_pipe: bool = False):
+        self.descriptor = descriptor
+        self.own_path = path
         self._is_pipe = is_pipe
         self._received = b""
-        self._descriptor: int | None = None
-        self._error = ""
-        self.own_path = ""
+        self._error = "could not be created"
+        if is_pipe and descriptor is not None:
+            asyncio.get_running_loop().add_reader(descriptor, self._read_pipe)
+
+    @classmethod
+    def create(cls, account: Account, *, is_pipe: bool) -> OutputFile:
+        """Create the file, or a named pipe, through which a sandbox cannot fill the disk."""
+        file = cls(None)
         try:
             path = os.path.join(temporary_folder(account), f"chronos-output-{os.urandom(12).hex()}")
             if is_pipe:
                 os.mkfifo(path, 0o600)
             flags = os.O_NONBLOCK | os.O_NOFOLLOW if is_pipe else os.O_CREAT | os.O_EXCL
-            self._descriptor, self.own_path = os.open(path, os.O_RDWR | flags, 0o600), path
+            descriptor = os.open(path, os.O_RDWR | flags, 0o600)
+            file = cls(descriptor, path, is_pipe=is_pipe)
             if account.is_other_user:
-                os.fchown(self._descriptor, account.uid, account.gid)
+                os.fchown(descriptor, account.uid, account.gid)
         except OSError as error:
-            self.close()
-            self._error, self.own_path = f"could not be created: {error.strerror}", ""
-        if is_pipe and self._descriptor is not None:
-            asyncio.get_running_loop().add_reader(self._descriptor, self._read_pipe)
+            file.close()
+            file._error, file.own_path = f"could not be created: {error.strerror}", ""
+        return file
 
     @property
     def path(self) -> str:
@@ -51,32 +58,36 @@ class OutputFile:
         return self.own_path or os.devnull
 
     def _read_pipe(self) -> None:
-        assert self._descriptor is not None
+        assert self.descriptor is not None
         with suppress(BlockingIOError):
-            self._received = (self._received + os.read(self._descriptor, 1 << 20))[:READ_BYTES]
+            self._received = (self._received + os.read(self.descriptor, 1 << 20))[:READ_BYTES]
 
     def read(self, secrets: tuple[str, ...]) -> AttemptReport:
         """Return a report with the file's values, once the command has ended."""
         report = NO_REPORT
-        if self._descriptor is None:
+        if self.descriptor is None:
             return report.with_warnings(f"the file {OUTPUT_VARIABLE} {self._error}")
         if self._is_pipe:
             self._read_pipe()
         else:
-            self._received = os.pread(self._descriptor, READ_BYTES, 0)
-            if not os.fstat(self._descriptor).st_nlink and os.path.lexists(self.path):
+            self._received = os.pread(self.descriptor, READ_BYTES, 0)
+            if not os.fstat(self.descriptor).st_nlink and os.path.lexists(self.path):
                 report = report.with_warnings(
                     f"the file {OUTPUT_VARIABLE} was replaced; append to it"
                 )
         return with_output_file(report, self._received, secrets)
 
+    def leave(self) -> None:
+        """Keep `close` from deleting the file, because its command continues."""
+        self.own_path = ""
+
     def close(self) -> None:
         """Delete the file."""
-        if self._descriptor is not None:
+        if self.descriptor is not None:
             if self._is_pipe:
-                asyncio.get_running_loop().remove_reader(self._descriptor)
-            os.close(self._descriptor)
-            self._descriptor = None
+                asyncio.get_running_loop().remove_reader(self.descriptor)
+            os.close(self.descriptor)
+            self.descriptor = None
             with suppress(OSError):
                 os.unlink(self.own_path)
 

@@ -7,22 +7,27 @@ import contextlib
 import os
 from typing import Final
 
+import msgspec
 from msgspec import structs
 
+from engine.dispatch.commands.handover import FoundCommand, Handover, Progress, SavedResult
 from engine.dispatch.commands.launch import Launch, Refused, account_of, host_launch
-from engine.dispatch.commands.order import CommandSettings, LeaseEnd, Order, Ran
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, LeftToSuccessor, Order, Ran
 from engine.dispatch.commands.output import Output
-from engine.dispatch.commands.output_file import OutputFile
-from engine.dispatch.commands.process import Process, no_lease
+from engine.dispatch.commands.output_file import OutputFile, with_output_file
+from engine.dispatch.commands.process import Exit, Process, no_lease, start_process
 from engine.dispatch.commands.sandbox import sandbox_account
 from engine.dispatch.commands.sandboxed import SandboxedCommand
 from engine.dispatch.commands.shim_pool import ShimPool
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.logs.writer import LogWriter
+from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 from engine.model.targets.command import Command
 
 OUTPUT_DRAIN_S: Final = 0.5
 """How long to wait for output after a command exits. Its children may hold the pipe open."""
+_GAP_NOTICE: Final = "[the worker was away here, and some output may be missing]"
+_STEP_OUTPUT_LOST: Final = "its worker was away, so the output for later steps may be incomplete"
 
 
 async def run(
@@ -31,6 +36,7 @@ async def run(
     shims: ShimPool,
     log: LogWriter,
     lease: LeaseEnd = no_lease,
+    handover: Handover | None = None,
 ) -> Ran:
     """Run a command and return its result. A failing command never raises an exception.
 
@@ -44,36 +50,58 @@ async def run(
         shims: provides the process that supervises the command.
         log: receives the output as it arrives. It is closed when the command has ended.
         lease: returns the time until which the command may run.
+        handover: lets the command outlive this process, unless it needs a sandbox.
+
+    Raises:
+        LeftToSuccessor: the handover has begun.
     """
     try:
         command = _check_mode(order, settings).filled(order.namespace, order.secrets)
         is_sandbox = command.mode == "sandbox"
         account = (sandbox_account if is_sandbox else account_of)(command.user, settings)
+        handover = handover if order.can_outlive_worker else None
         async with shims.acquire() as shim:
-            with contextlib.closing(OutputFile(account, is_pipe=is_sandbox)) as file:
+            with contextlib.closing(OutputFile.create(account, is_pipe=is_sandbox)) as file:
 
                 def start(launch: Launch) -> Process:
-                    limits = order.timeout_us / 1e6, settings.lock_file, lease
-                    launch = launch._replace(output_file=file.own_path)
-                    return Process(
-                        shim, launch, command.input, *limits, merges_streams=order.merges_streams
+                    return start_process(
+                        shim,
+                        launch._replace(output_file=file.own_path),
+                        command.input,
+                        timeout_s=order.timeout_us / 1e6,
+                        lock_file=settings.lock_file,
+                        lease=lease,
+                        merges_streams=order.merges_streams,
+                        terms=handover.terms(order, file.descriptor) if handover else None,
                     )
 
+                attempt = _Attempt(order, command, log)
                 if is_sandbox:
                     box = SandboxedCommand(order, command, settings, file.path, start)
-                    ran = await _wait_for_result(order, command, log, box.process, box)
-                else:
-                    process = start(host_launch(order, command, account, file.path))
-                    ran = await _wait_for_result(order, command, log, process)
-                if not ran.began:
-                    return ran
-                report = file.read(order.redacted_texts)
-                report = await log.finish(report, finds_cause=ran.has_failed_by_itself(command))
-                return structs.replace(ran, report=report)
+                    return await attempt.follow(box.process, file, box=box)
+                process = start(host_launch(order, command, account, file.path))
+                with handover.track(process) if handover else contextlib.nullcontext():
+                    return await attempt.follow(process, file)
     except (Refused, ValueError) as refusal:  # includes options from a newer release
         return Ran(began=False, error=str(refusal), is_final=True)
     except OSError as os_error:
         return Ran(began=False, error=f"the command could not be started: {os_error}")
+    finally:
+        log.close()
+
+
+async def resume(found: FoundCommand, log: LogWriter, lease: LeaseEnd, handover: Handover) -> Ran:
+    """Continue with the command of an earlier worker, and otherwise do what `run` does."""
+    attempt, source = _Attempt(found.order, found.order.command, log, found), found.source
+    try:
+        if isinstance(source, SavedResult):
+            return await attempt.read_saved(source)
+        process = Process(
+            source.handle, source.stdout, source.stderr, source.script_folder, lease, source.note
+        )
+        file = OutputFile(source.output_file, source.output_path)
+        with source.handle.control, contextlib.closing(file), handover.track(process):
+            return await attempt.follow(process, file)
     finally:
         log.close()
 
@@ -88,20 +116,73 @@ def _check_mode(order: Order, settings: CommandSettings) -> Command:
     return command
 
 
-async def _wait_for_result(
-    order: Order,
-    command: Command,
-    log: LogWriter,
-    process: Process,
-    box: SandboxedCommand | None = None,
-) -> Ran:
-    captured = StdoutBuffer(order.secrets.values()) if order.captures_output else None
-    output = Output(command.output, log, order.redacted_texts, captured)
-    try:
-        transports = await asyncio.gather(
-            _connect(process.stdout, output.stdout), _connect(process.stderr, output.stderr)
-        )
+class _Attempt:
+    """Collects the output and the result of a command, which an earlier worker may have started."""
+
+    def __init__(
+        self, order: Order, command: Command, log: LogWriter, found: FoundCommand | None = None
+    ):
+        self._order = order
+        self._command = command
+        self._log = log
+        self._found = found
+        self._captured = StdoutBuffer(order.secrets.values()) if order.captures_output else None
+        self._output = Output(command.output, log, order.redacted_texts, self._captured)
+        self._has_gap = found is not None and found.progress is None
+
+    @property
+    def _lacks_step_output(self) -> bool:
+        return self._has_gap and self._order.captures_output
+
+    async def follow(
+        self, process: Process, file: OutputFile, box: SandboxedCommand | None = None
+    ) -> Ran:
+        """Wait for a running command, and return its result."""
         try:
+            try:
+                await self._wait(process, box)
+                if process.is_left:
+                    file.leave()
+                    process.leave(msgspec.json.encode(await self._progress()))
+                    raise LeftToSuccessor
+                ran = self._result(process.exit)
+                ran = box.command_result(ran) if box and ran.began else ran
+            finally:
+                process.close()
+                if box:
+                    box.close()
+            if not ran.began:
+                return ran
+            return await self._with_report(ran, file.read(self._order.redacted_texts))
+        finally:
+            process.release()
+
+    async def read_saved(self, saved: SavedResult) -> Ran:
+        """Return the result of a command that ended while it had no worker."""
+        await self._continue_output()
+        readers = self._output.stdout, self._output.stderr
+        for reader, data in zip(readers, saved.unread, strict=True):
+            reader.data_received(data)
+        if saved.values is None:
+            reason = "they could not be redacted while the worker was away"
+            report = NO_REPORT.with_warnings(f"the values in {OUTPUT_VARIABLE} are lost: {reason}")
+        else:
+            report = with_output_file(NO_REPORT, saved.values, ())
+        ran = await self._with_report(self._result(saved.exit), report)
+        asyncio.get_running_loop().call_soon(saved.path.unlink, True)  # see `RunOrder`
+        return ran
+
+    async def _wait(self, process: Process, box: SandboxedCommand | None) -> None:
+        """Read a command's output until it has ended, or is to be left to the next worker."""
+        output, transports = self._output, list[asyncio.ReadTransport]()
+        try:
+            if self._found:
+                await self._continue_output()
+            transports += await asyncio.gather(
+                _connect(process.stdout, output.stdout), _connect(process.stderr, output.stderr)
+            )
+            if self._lacks_step_output:
+                process.terminate()
             await (box or process).wait()
         except asyncio.CancelledError:
             try:
@@ -113,32 +194,58 @@ async def _wait_for_result(
                 for transport in transports:
                     transport.close()
             raise
+        if process.is_left:
+            for transport in transports:
+                transport.close()
+            return
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(OUTPUT_DRAIN_S):
                 await output.wait_closed()
-        ended = process.exit
+
+    async def _progress(self) -> Progress:
+        """Put all that has been read into the log, and return what else the next worker needs."""
+        output = self._output
+        return Progress(
+            written=output.written,
+            held=output.suspend(),
+            captured=self._captured.data if self._captured else b"",
+            missing_bytes=await self._log.suspend(),
+        )
+
+    async def _continue_output(self) -> None:
+        assert self._found is not None
+        output, progress = self._output, self._found.progress
+        await self._log.resume(progress.missing_bytes if progress else 0, output.add_to_excerpt)
+        output.written = progress.written if progress else self._log.written
+        if progress is None:
+            self._log.notice(_GAP_NOTICE)
+        elif self._captured:
+            self._captured.add(progress.captured)
+        output.resume(progress.held if progress else None)
+
+    def _result(self, ended: Exit) -> Ran:
         if ended.error:
             error = f"the command could not be started: {ended.error}"
-            return Ran(began=False, error=error, is_lost=ended.is_expired)
-        ran = Ran(
+            return Ran(began=False, error=error, is_lost=ended.is_interrupted)
+        is_lost = ended.is_interrupted or self._lacks_step_output
+        return Ran(
             began=True,
             exit_status=ended.status if ended.status is None or ended.status >= 0 else None,
             signal=max(0, -(ended.status or 0)),
-            output=output.final_text(),
-            error=ended.problem,
+            output=self._output.final_text(),
+            error=_STEP_OUTPUT_LOST if self._lacks_step_output else ended.problem,
             timed_out=ended.is_timeout,
             is_final=ended.has_survivors,
-            is_lost=ended.is_expired and not ended.has_survivors,
-            written=output.written,
+            is_lost=is_lost and not ended.has_survivors,
+            written=self._output.written,
             cpu_us=round(ended.cpu_s * 1e6),
             memory_bytes=ended.memory_bytes,
-            step_output=captured.step_output() if captured else "",
+            step_output=self._captured.step_output() if self._captured else "",
         )
-        return box.command_result(ran) if box else ran
-    finally:
-        process.close()
-        if box:
-            box.close()
+
+    async def _with_report(self, ran: Ran, report: AttemptReport) -> Ran:
+        finds_cause = ran.has_failed_by_itself(self._command)
+        return structs.replace(ran, report=await self._log.finish(report, finds_cause=finds_cause))
 
 
 async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport:

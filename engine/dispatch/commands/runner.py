@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from typing import Final, NamedTuple
 
-from engine.dispatch.commands.order import CommandSettings, LeaseEnd, Order, Ran
+from engine.dispatch.commands.handover import FoundCommand, Handover
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, LeftCommand, Order, Ran
 from engine.dispatch.commands.process import no_lease
-from engine.dispatch.commands.run import run
+from engine.dispatch.commands.run import resume, run
 from engine.dispatch.commands.shim_pool import SPARES_MAX, ShimPool
 from engine.logs.writer import LogWriter
 
@@ -43,8 +45,6 @@ class RunningCommands:
     @asynccontextmanager
     async def admit(self, order: Order, lease: LeaseEnd = no_lease) -> AsyncIterator[None]:
         """Wait until no command of the same job or semaphore is terminating, and track this one."""
-        task = asyncio.current_task()
-        assert task is not None
         keys = {order.job_id, *order.semaphores}
         if grace_periods := {
             ended: command.order.grace_s
@@ -53,6 +53,14 @@ class RunningCommands:
             if command.precedes(order)
         }:
             await asyncio.wait(grace_periods, timeout=max(grace_periods.values()) + KILL_WAIT_S)
+        with self.track(order, lease):
+            yield
+
+    @contextmanager
+    def track(self, order: Order, lease: LeaseEnd) -> Iterator[None]:
+        """Make later commands wait for this one while it is terminating."""
+        task, keys = asyncio.current_task(), {order.job_id, *order.semaphores}
+        assert task is not None
         ended = asyncio.get_running_loop().create_future()
         for key in keys:
             self._running.setdefault(key, {})[ended] = _Command(order, task, lease)
@@ -67,10 +75,19 @@ class RunningCommands:
 
 
 class CommandRunner:
-    """Runs the commands that `settings` allow, on one event loop. Its owner must close it."""
+    """Runs the commands that `settings` allow, on one event loop. Its owner must close it.
 
-    def __init__(self, settings: CommandSettings, running_max: int = SPARES_MAX):
+    With a `handover`, they can outlive this process.
+    """
+
+    def __init__(
+        self,
+        settings: CommandSettings,
+        running_max: int = SPARES_MAX,
+        handover: Handover | None = None,
+    ):
         self._settings = settings
+        self._handover = handover
         self._commands = RunningCommands()
         self._shims = ShimPool(running_max)
 
@@ -86,4 +103,18 @@ class CommandRunner:
     async def run(self, order: Order, log: LogWriter, lease: LeaseEnd = no_lease) -> Ran:
         """Run a command once its predecessors on this machine have ended."""
         async with self._commands.admit(order, lease):
-            return await run(order, self._settings, self._shims, log, lease)
+            return await run(order, self._settings, self._shims, log, lease, self._handover)
+
+    def take_over(self) -> list[LeftCommand]:
+        """Return the commands that an earlier process left. Each must be resumed. This blocks."""
+        return [
+            LeftCommand(found.order, found.age_s, found.lease_end, partial(self._resume, found))
+            for found in (self._handover.find_commands() if self._handover else ())
+        ]
+
+    async def _resume(
+        self, found: FoundCommand, order: Order, log: LogWriter, lease: LeaseEnd
+    ) -> Ran:
+        assert self._handover is not None
+        with self._commands.track(order, lease):
+            return await resume(found, log, lease, self._handover)

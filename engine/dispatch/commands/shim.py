@@ -5,7 +5,8 @@ even after `setsid` or a double fork. That needs neither root nor control groups
 cannot find a process that did both, but reports it if it holds the command's output open.
 
 The shim outlives the node or worker that owns it, and terminates the command when that owner dies,
-requests it, or lets the command's lease expire. `process.py` is the owner's side.
+requests it, or lets the command's lease expire. A worker's command first waits for a successor; see
+`succession.py`. `process.py` is the owner's side.
 
 Every shim is a fork of `fork_server.py`, so this module imports only what is small.
 """
@@ -21,6 +22,7 @@ import time
 
 from engine.core.system.descriptors import receive_descriptors
 from engine.core.system.processes import Stat, become_subreaper, descendants, processes, send
+from engine.dispatch.commands.succession import Succession
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -42,10 +44,14 @@ FIRST_FILE = 40
 Scripts rarely use these numbers for their own files, and the shim's descriptors are all lower.
 """
 TERMINATE = b"-1\n"
-"""Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
+"""Message to stop the command. Another number is the lease's `time.monotonic()` expiry."""
+RECORDED = b"recorded\n"
+"""Message that the worker has the result on its disk, so that no successor needs it."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
+ABANDONED, SHUT_DOWN = "abandoned", "shut down"
 _RESET_SIGNALS = signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}
 """A command must not inherit what Python ignores, or what the shell that started Chronos did."""
+_SHUT_WR = 1
 _RSS_UNIT = 1 if sys.platform == "darwin" else 1024
 
 
@@ -60,7 +66,7 @@ class Shim:
     """
 
     def __init__(self, control: socket.socket, owner_lock: int):
-        self._control = control.fileno()
+        self._control = control
         self._owner_lock = owner_lock
         self._received = b""
         self._pid = 0
@@ -73,25 +79,90 @@ class Shim:
         os.set_blocking(wakeup, False)
         signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
-        self._spec, self._output = _receive_command(control)
+        self._succession: Succession | None = None
+        self._spec, self._kept = _receive_command(control)
+        self._began_at = time.monotonic()
         self._lease_until: float = self._spec["lease_until"]
 
-    def run(self) -> dict[str, Any]:
-        """Run the command, and return how it ended, as the fields of an `Exit`."""
-        result = self._supervise()
+    def run(self) -> None:
+        """Run the command, and report how it ended, as the fields of an `Exit`."""
+        result = self._supervise() | {"cpu_s": self._cpu_s, "memory_bytes": self._memory_bytes}
         if folder := self._spec["script_folder"]:  # the owner may not live to remove it
             import shutil
 
             shutil.rmtree(folder, ignore_errors=True)
-        if os.path.exists(path := self._spec["output_file"]) and not self._is_owner_alive():
-            os.unlink(path)
-        return result | {"cpu_s": self._cpu_s, "memory_bytes": self._memory_bytes}
+        is_recorded = False
+        try:
+            if self._succession is None:
+                self._control.sendall(marshal.dumps(result))
+                is_recorded = self._is_owner_alive()
+            else:
+                is_recorded = self._report_to_any_worker(self._succession, result)
+        finally:
+            if not is_recorded and os.path.exists(path := self._spec["output_file"]):
+                os.unlink(path)
+
+    def _report_to_any_worker(self, succession: Succession, result: dict[str, Any]) -> bool:
+        """Return whether a worker has recorded the result. If none does, save it in a file."""
+        facts = self._facts() | {"exit": result}
+        os.closerange(1, 3)  # so that the worker sees the end of the output
+        try:
+            while succession.listener or not self._is_recorded(result):
+                succession.save(facts)
+                if not succession.has_secrets:  # then the file has the output too
+                    return False
+                if not self._wait_for_successor(succession, facts):
+                    return False
+        finally:
+            succession.withdraw()
+        return True
+
+    def _is_recorded(self, result: dict[str, Any]) -> bool:
+        """Send the result to the owner, and wait until that has recorded it or has gone."""
+        received = b""
+        try:
+            self._control.sendall(marshal.dumps(result))
+            self._control.shutdown(_SHUT_WR)
+            while data := self._control.recv(1 << 12):
+                if (received := received[-len(RECORDED) :] + data).endswith(RECORDED):
+                    return True
+        except OSError:
+            return False
+        return False
+
+    def _wait_for_successor(self, succession: Succession, facts: dict[str, Any]) -> bool:
+        if not succession.listener:
+            succession.offer()
+        while (listener := succession.listener) is not None:
+            seconds = max(0, succession.deadline - time.monotonic())
+            if not select.select([listener], [], [], seconds)[0]:
+                return False
+            self._accept(succession, facts)
+        return True
+
+    def _accept(self, succession: Succession, facts: dict[str, Any]) -> None:
+        if owner := succession.accept(facts):
+            self._control.close()
+            os.close(self._owner_lock)
+            (self._control, self._owner_lock), self._received = owner, b""
+
+    def _facts(self) -> dict[str, Any]:
+        """Return what a successor needs to know about the command, apart from its files."""
+        return {
+            "pid": os.getpid(),
+            "age_s": time.monotonic() - self._began_at,
+            "lease_until": self._lease_until,
+            "output_file": self._spec["output_file"],
+            "script_folder": self._spec["script_folder"],
+        }
 
     def _supervise(self) -> dict[str, Any]:
         try:
             if self._spec["lock_file"]:
                 lock = os.open(self._spec["lock_file"], os.O_RDONLY | os.O_CREAT, 0o600)
                 fcntl.flock(lock, fcntl.LOCK_SH)
+                if self._spec["handover_path"]:
+                    self._succession = Succession(self._spec, self._kept, lock)
             if reason := self._wait(0):
                 return {"reason": reason, "error": "it was stopped before it began"}
             self._start()
@@ -103,7 +174,8 @@ class Shim:
             self._reap()
             if not reason and time.monotonic() >= timeout_at:
                 reason = TIMEOUT
-        if self._status is not None:
+        is_cut_short = reason == SHUT_DOWN and self._status != 0  # it got the same signal
+        if self._status is not None and not is_cut_short:
             if self._status >= 0:  # as with cron, its background processes keep running
                 return {"status": self._status}
             reason = ""  # it was killed, so any remaining children are unintended
@@ -120,24 +192,55 @@ class Shim:
 
     def _wait(self, seconds: float) -> str:
         """Wait for a signal or message. Return why the command must end, or "" if it need not."""
+        if self._succession and self._succession.listener:
+            return self._wait_without_owner(self._succession, seconds)
+        if self._control.fileno() in self._poll(self._control, seconds):
+            try:
+                data = self._control.recv(1 << 16)
+            except ConnectionError:
+                data = b""
+            if not data:
+                return self._lose_owner()
+            *lines, self._received = (self._received + data).split(b"\n")
+            if TERMINATE.strip() in lines:
+                return STOPPED
+            if lines:
+                self._lease_until = float(lines[-1])
+        if not self._is_owner_alive():  # a fork of it may still hold the socket open
+            return self._lose_owner()
+        return EXPIRED if time.monotonic() >= self._lease_until else ""
+
+    def _wait_without_owner(self, succession: Succession, seconds: float) -> str:
+        assert succession.listener is not None
+        ready = self._poll(
+            succession.listener, min(seconds, succession.deadline - time.monotonic())
+        )
+        if signal.SIGTERM in ready.get(self._wakeup, b""):
+            return SHUT_DOWN
+        if succession.listener.fileno() in ready:
+            self._accept(succession, self._facts())
+        return ABANDONED if time.monotonic() >= min(self._lease_until, succession.deadline) else ""
+
+    def _poll(self, channel: socket.socket, seconds: float) -> dict[int, bytes]:
+        """Wait for a socket or a signal. Return the ready descriptors, with any signals."""
         seconds = min(seconds, OWNER_POLL_S, self._lease_until - time.monotonic())
         poller = select.poll()
-        poller.register(self._control, select.POLLIN)
+        poller.register(channel, select.POLLIN)
         poller.register(self._wakeup, select.POLLIN)
-        for descriptor, _ in poller.poll(max(0, seconds) * 1000):
-            try:
-                data = os.read(descriptor, 1 << 16)
-            except ConnectionError:
-                return STOPPED
-            if descriptor == self._control:
-                *lines, self._received = (self._received + (data or TERMINATE)).split(b"\n")
-                if TERMINATE.strip() in lines:
-                    return STOPPED
-                if lines:
-                    self._lease_until = float(lines[-1])
-        if not self._is_owner_alive():  # a fork of it may still hold the socket open
+        return {
+            descriptor: os.read(descriptor, 1 << 16) if descriptor == self._wakeup else b""
+            for descriptor, _ in poller.poll(max(0, seconds) * 1000)
+        }
+
+    def _lose_owner(self) -> str:
+        """Begin to wait for a successor. Return why the command must end if that is impossible."""
+        if self._succession is None or not self._pid:
             return STOPPED
-        return EXPIRED if time.monotonic() >= self._lease_until else ""
+        try:
+            self._succession.offer()
+        except OSError:
+            return STOPPED
+        return ""
 
     def _is_owner_alive(self) -> bool:
         try:
@@ -216,7 +319,7 @@ class Shim:
         """Return whether a process that could not be found still holds the command's output."""
         os.closerange(1, 3)
         poller = select.poll()
-        poller.register(self._output, select.POLLHUP)
+        poller.register(self._kept[0], select.POLLHUP)
         return not poller.poll(GIVE_UP_S * 1000)
 
     def _signal_group(self, number: int) -> None:
@@ -278,7 +381,7 @@ def run_shim(control: socket.socket, owner_lock: int) -> NoReturn:
     try:
         os.setsid()
         os.umask(0o022)
-        control.sendall(marshal.dumps(Shim(control, owner_lock).run()))
+        Shim(control, owner_lock).run()
     except ConnectionError:  # the owner has exited, or does not need this shim
         pass
     except BaseException as error:
@@ -287,10 +390,10 @@ def run_shim(control: socket.socket, owner_lock: int) -> NoReturn:
         os._exit(0)
 
 
-def _receive_command(control: socket.socket) -> tuple[dict[str, Any], int]:
-    """Return a command's description and the read end of its output, and install its files.
+def _receive_command(control: socket.socket) -> tuple[dict[str, Any], list[int]]:
+    """Install a command's files, and return its description and the descriptors to keep.
 
-    The read ends stay open, so that SIGPIPE cannot cut a cleanup short if the owner dies.
+    These begin with the read ends of its output, so that it gets no SIGPIPE if the owner dies.
     """
     size, (spec_file, *descriptors) = receive_descriptors(control)
     spec = marshal.loads(os.read(spec_file, size))  # noqa: S302  # written by the owner
@@ -299,4 +402,4 @@ def _receive_command(control: socket.socket) -> tuple[dict[str, Any], int]:
     for descriptor, target in zip(descriptors, targets, strict=False):
         os.dup2(descriptor, target)
         os.close(descriptor)
-    return spec, descriptors[len(targets)]
+    return spec, descriptors[len(targets) :]

@@ -23,7 +23,7 @@ from engine.core.system import descriptors, libc, processes
 from engine.core.system.descriptors import receive_descriptors
 from engine.core.system.files import anonymous_file
 from engine.core.system.limits import process_limit
-from engine.dispatch.commands import fork_server, shim
+from engine.dispatch.commands import fork_server, shim, succession
 
 log = structlog.get_logger(__name__)
 
@@ -42,7 +42,7 @@ REQUESTS_MAX: Final = 64
 
 _SOURCES = {
     module.__name__: Path(str(module.__file__)).read_bytes()
-    for module in (libc, processes, descriptors, shim, fork_server)
+    for module in (libc, processes, descriptors, succession, shim, fork_server)
 }
 """The fork server's modules, in the order of their imports.
 
@@ -244,7 +244,7 @@ class _Server:
             always.enter_context(remote)
             sources = anonymous_file(marshal.dumps(_SOURCES))
             always.callback(os.close, sources)
-            files = sources, remote.fileno(), _owner_lock()
+            files = sources, remote.fileno(), owner_lock()
             self.process = subprocess.Popen(
                 [sys.executable, "-I", "-S", "-B", "-c", _LOADER, *map(str, files)],
                 stdin=subprocess.DEVNULL,
@@ -285,7 +285,7 @@ class _Server:
 
 
 @cache
-def _owner_lock() -> int:
+def owner_lock() -> int:
     """Return a file whose lock shows the shims that this process is alive.
 
     Unlike an open socket, such a lock is not inherited by a fork, which may outlive this process.

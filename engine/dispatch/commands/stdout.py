@@ -21,6 +21,11 @@ class StdoutBuffer:
         """Whether the command has written more output than a workflow step can pass on."""
         return len(self._data) > limits.STEP_OUTPUT.maximum
 
+    @property
+    def data(self) -> bytes:
+        """What has been collected so far, without redaction."""
+        return bytes(self._data)
+
     def add(self, data: bytes) -> None:
         """Append a chunk of standard output, unless the buffer has overflowed."""
         if not self.is_overflowing:

@@ -150,6 +150,11 @@ class StreamRedactor:
         self._is_at_start = True
         self._ends_masked = False
 
+    @property
+    def held(self) -> str:
+        """The text that has been held back, without redaction."""
+        return self._buffer[self._returned :]
+
     def feed(self, chunk: str) -> str:
         """Add a chunk and return the redacted text, holding back a possible start of a secret."""
         if self._matcher is None or not chunk:

@@ -22,8 +22,8 @@ from engine.state.worker_registry import Worker, describe_worker
 class RegisterWorker(Command, frozen=True, kw_only=True):
     """Register a process that runs commands under a worker's name.
 
-    Unreported attempts of an earlier process with that name are lost. `namespaces` and `others` are
-    as in `ClaimAttempts`, and are ignored below log format level 4.
+    Unreported attempts of an earlier process with that name are lost, unless this one `holds` them.
+    `namespaces` and `others` are as in `ClaimAttempts`, and are ignored below log format level 4.
     """
 
     LEVEL = 3
@@ -38,6 +38,12 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     namespaces: tuple[str, ...] = ()
     others: bool = True
     machine: Machine | UnsetType = UNSET
+    holds: tuple[tuple[ExecutionId, int], ...] | UnsetType = UNSET
+
+    def required_level(self) -> tuple[int, str]:
+        if self.holds or (self.machine and self.machine.started_us is not UNSET):
+            return 7, "handing commands over to a worker"
+        return super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require nothing: the API route checks access, and each claim limits the namespaces."""

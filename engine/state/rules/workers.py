@@ -86,6 +86,14 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     if context.rules.records_worker_namespaces:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
     existing = state.workers.known.get(command.worker)
+    if (
+        existing
+        and existing.machine
+        and command.machine
+        and command.machine.precedes(existing.machine)
+    ):
+        # The request of a process that was killed has arrived after that of its successor.
+        return _reject_unknown_session(state, command.worker, command.session) or Accepted()
     stopped = _stopped_worker(state, command.worker, context.at)
     if stopped and not _may_manage(stopped, fresh.scope, context):
         if not context.rules.lends_reserved_worker_names:
@@ -101,14 +109,28 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     if refusal:
         return refusal
     if existing is not None and existing.session != command.session:
-        error = f"the worker {command.worker} began anew"
-        yield from _lose(state, _runs_of(state, command.worker), error, context)
+        yield from _lose_unheld(state, existing, command, context)
     if context.rules.knows_machines and command.machine:
-        fresh = on_machine(fresh, command.machine, existing or stopped)
+        fresh = on_machine(state, fresh, command.machine, existing or stopped)
     if due := jobs_due_at_boot(state, fresh, existing or stopped):
         yield MachineBooted(at=context.at, jobs=due)
     yield WorkerJoined(worker=fresh)
     return Accepted()
+
+
+def _lose_unheld(
+    state: State, earlier: Worker, command: RegisterWorker, context: Context
+) -> Generator[Event, None, int]:
+    """Lose the attempts of a worker's earlier process that the new one has not taken over."""
+    held = set(command.holds or ()) if earlier.by == context.actor else set()
+    runs = [run for run in _runs_of(state, earlier.name) if (run.id, run.attempt) not in held]
+    error = f"the worker {earlier.name} began anew"
+    machine = command.machine
+    if context.rules.hands_over_commands and machine and earlier.machine:
+        has_rebooted = machine.boot_id != earlier.machine.boot_id
+        if has_rebooted and machine.directory_id == earlier.machine.directory_id:
+            error = f"the machine of the worker {earlier.name} was shut down or lost power"
+    return (yield from _lose(state, runs, error, context))
 
 
 @evolves(MachineBooted)

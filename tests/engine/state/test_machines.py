@@ -120,6 +120,47 @@ def test_a_run_that_is_due_while_the_worker_stops_survives_only_a_restart(back_s
     assert claim(log) == [run] * is_run
 
 
+def restart(number, boot="1", holds=()):
+    machine = Machine(boot_id=boot, directory_id="d", started_us=number)
+    usual = {"worker": "w1", "labels": ("host=db1",), "version": "", "places": 4}
+    return RegisterWorker(session=f"s{number}", machine=machine, holds=holds or UNSET, **usual)
+
+
+def test_a_restarted_worker_loses_only_the_attempts_that_it_does_not_hold():
+    log, epoch = waiting(command("a"), command("b"))
+    log.ok(restart(1))
+    held, dropped = fire(log, epoch), fire(log, epoch, "job_b")
+    claim(log)
+    log.ok(restart(2, holds=((held, 1), (dropped, 2))))
+    assert [run.id for run in log.state.executions.values() if run.lease] == [held]
+
+
+def test_the_late_request_of_a_killed_worker_does_not_replace_its_successor():
+    log, _ = waiting(command())
+    log.ok(restart(2))
+    log.refused(restart(1))
+    log.ok(restart(1, boot="2"))
+
+
+def test_a_reboot_is_named_as_the_cause_of_a_lost_attempt():
+    log, epoch = waiting(command(guarantee="at_most_once"))
+    log.ok(restart(1))
+    fire(log, epoch)
+    claim(log)
+    assert "was shut down or lost power" in str(log.do(restart(2, boot="2")).events)
+
+
+@pytest.mark.parametrize(("back_s", "boot", "kept"), [(34, "1", 3), (34, "2", 1), (45, "1", 0)])
+def test_fire_times_wait_for_a_worker_that_has_left_its_commands(back_s, boot, kept):
+    log, epoch = waiting(command(as_cron=True, missed_run_policy="ignore"))
+    log.now = 5 * SECOND
+    log.ok(restart(1))
+    runs = [fire(log, epoch, at=at * SECOND) for at in (10, 20, 30)]
+    log.now = back_s * SECOND
+    log.ok(restart(2, boot))
+    assert claim(log, session="s2") == runs[3 - kept :]
+
+
 def test_reboot_keeps_its_former_meaning_on_an_outdated_worker():
     log, _ = waiting(command(schedule="@reboot", as_cron=True))
     assert follows_boots(log.state, log.state.jobs["job_a"])

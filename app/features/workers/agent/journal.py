@@ -77,7 +77,9 @@ class Journal:
         return len(self._pending)
 
     def add(self, ended: FinishedCommand) -> None:
-        """Append a command's result to the journal."""
+        """Append a command's result, unless the previous worker did so just before it died."""
+        if (ended.execution_id, ended.attempt) in self._pending:
+            return
         line = msgspec.json.encode(ended)
         self._remember(ended, line)
         os.write(self._file, line + b"\n")

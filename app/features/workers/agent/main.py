@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import signal
 import sys
 from collections.abc import Mapping, Sequence
@@ -25,6 +26,7 @@ from app.node.logs import reopen_logs
 from engine.core.clock import SystemClock
 from engine.core.system.limits import raise_open_file_limit
 from engine.dispatch.commands import CommandSettings
+from engine.dispatch.commands.handover import Handover
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 from engine.dispatch.commands.runner import CommandRunner
 from engine.logs.store import FOLDER, LogStore
@@ -71,7 +73,9 @@ def serve(options: WorkerOptions) -> int:
 
 async def _serve(options: WorkerOptions, journal: Journal) -> int:
     await wait_for_orphans(options.data_dir)
-    runner = CommandRunner(_command_settings(options))
+    # The exit of a container's first process ends all others.
+    handover = Handover(options.data_dir) if os.getpid() != 1 else None
+    runner = CommandRunner(_command_settings(options), handover=handover)
     commands, boot_file = options.config.dispatcher.commands, options.data_dir / "boot-id"
     machine = this_machine(commands.modes, commands.users, boot_file)
 
@@ -79,27 +83,36 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         with suppress(OSError):  # the cluster remembers it too, for a day
             boot_file.write_text(machine.boot_id)
 
+    clock = SystemClock()
     settings = Settings(
         name=options.name,
         labels=options.labels,
         slots=options.slots,
         grace_s=options.grace_s,
-        machine=structs.replace(machine, limits_all=options.limits_all),
+        machine=structs.replace(
+            machine, limits_all=options.limits_all, started_us=clock.monotonic_us()
+        ),
         on_registered=remember_boot,
     )
     members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None
     link = ClusterClient(
         options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
     )
-    clock = SystemClock()
     limits = options.config.history.logs
     logs = LogStore(options.data_dir / FOLDER, clock, limits.size_max, limits.disk_max)
-    program = WorkerProgram(settings, link, journal, clock, runner.run, logs)
+    leave_commands = handover.begin if handover else None
+    program = WorkerProgram(settings, link, journal, clock, runner.run, logs, leave_commands)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, stop.set)
+
+    def stop_for_good() -> None:
+        program.expect_no_successor()
+        stop.set()
+
+    loop.add_signal_handler(signal.SIGTERM, stop.set)
+    loop.add_signal_handler(signal.SIGINT, stop_for_good)
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
-    loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
+    loop.add_signal_handler(signal.SIGHUP, stop_for_good if at_terminal else reopen_logs)
+    program.take_over(runner.take_over())
     try:
         await program.serve(stop)
     except NameTaken as error:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -37,7 +38,9 @@ from engine.core.supervisor import Work, spawn
 from engine.core.version import VERSION
 from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, Ran, RunOrder
+from engine.dispatch.commands.order import LeftCommand, LeftToSuccessor
 from engine.dispatch.commands.shim import GRACE_S
+from engine.dispatch.commands.succession import WAIT_S as SUCCESSOR_WAIT_S
 from engine.dispatch.secrets.redactor import log_exception, redact
 from engine.logs.store import LogId, LogStore
 from engine.logs.writer import LogWriter
@@ -64,6 +67,8 @@ The cluster postpones the reassignment of a command that has a longer grace peri
 """
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
+LAST_REQUEST_S: Final = 2.0
+"""How long a request may delay a stop, and with it the next worker."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
 
 
@@ -77,6 +82,7 @@ class _RunningCommand:
 
     log: LogWriter
     takes_slot: bool
+    can_outlive_worker: bool
     task: asyncio.Task[None] | None = None
     reported_bytes: int = 0
     """How much output the command had written at the last report."""
@@ -117,6 +123,8 @@ class WorkerProgram:
         clock: measures how long commands take.
         run: executes a command on this machine.
         logs: stores logs until a node has all of them.
+        leave_commands: makes `run` leave its commands to the next worker. Without it, a stop
+            terminates them.
     """
 
     def __init__(
@@ -127,7 +135,10 @@ class WorkerProgram:
         clock: Clock,
         run: RunOrder,
         logs: LogStore | None = None,
+        leave_commands: Callable[[], None] | None = None,
     ):
+        self._leave_commands = leave_commands
+        self._left = 0
         self._settings = settings
         self._link = link
         self._journal = journal
@@ -145,8 +156,18 @@ class WorkerProgram:
         self._freed = asyncio.Event()
         self._ended = asyncio.Event()
 
+    def take_over(self, commands: Iterable[LeftCommand]) -> None:
+        """Continue with the commands of the previous worker. Call this before `serve`."""
+        for left in commands:
+            log.info("command taken over", run=left.order.execution_id)
+            self._start_command(left.order, left.resume, left.age_s).lease_end = left.lease_end
+
+    def expect_no_successor(self) -> None:
+        """Make a stop terminate the commands that outlast the grace period."""
+        self._leave_commands = None
+
     async def serve(self, stop: asyncio.Event) -> None:
-        """Run the worker until `stop` is set, then drain running commands and deregister.
+        """Run the worker until `stop` is set, and its commands have ended or been left.
 
         Raises:
             NameTaken: another process registered with this worker's name.
@@ -162,23 +183,25 @@ class WorkerProgram:
             if self._refusal is not None:
                 raise self._refusal
             log.info("worker is stopping", worker=self._settings.name, running=len(self._running))
-            self._is_leaving = True
             claiming.cancel()
+            await self._repeat_last_claim()
+            self._is_leaving = True
             # keep polling, to stay their registered worker and receive cancellations
             if self._running:
                 claiming = self._spawn("worker-claims", self._claim_forever)
-            await self._drain()
-            claiming.cancel()
-            await self._deregister()
-            uploading.cancel()
-            await asyncio.wait({uploading})
-            if self._backlog:
-                await self._backlog.upload_rest()
+            leave = await self._drain()
+            for polling in (claiming, renewing, uploading):
+                polling.cancel()
+            await asyncio.wait({claiming, renewing, uploading})
+            if leave:
+                leave()
+                await self._wait_for(self._running.values())
+            await self._say_goodbye()
         finally:
             tasks = claiming, stopping, reporting, renewing, uploading
             for task in tasks:
                 task.cancel()
-            self._cancel_all()
+            self._cancel(self._running.values())
             await asyncio.gather(*tasks, return_exceptions=True)
 
     def _spawn(self, name: str, work: Work) -> asyncio.Task[None]:
@@ -192,28 +215,65 @@ class WorkerProgram:
 
         return spawn(name, until_rejected, may_return=True, is_urgent=True)
 
-    async def _drain(self) -> None:
-        """Give running commands their grace period, cancel the rest, and deliver the results."""
-        tasks = [running.task for running in self._running.values() if running.task]
-        if tasks:
-            await asyncio.wait(tasks, timeout=self._settings.grace_s)
-        if tasks := self._cancel_all():
-            await asyncio.wait(tasks)
-        if len(self._journal):
-            await self._deliver()
+    async def _repeat_last_claim(self) -> None:
+        """Fetch the runs that the cluster assigned just as the stop interrupted a claim."""
+        if self._is_registered and (self._free_slots or not self._settings.limits_all):
+            with suppress(NoNodeAvailable, Denied, TimeoutError):
+                async with asyncio.timeout(LAST_REQUEST_S):
+                    handed = await self._send_claim(min(self._free_slots, 1), FULL_WAIT_S)
+                    self._turn = handed.turn
 
-    def _cancel_all(self) -> list[asyncio.Task[None]]:
-        tasks = [running.task for running in self._running.values() if running.task]
-        for task in tasks:
-            _cancel_once(task)
-        return tasks
+    async def _drain(self) -> Callable[[], None] | None:
+        """Give running commands their grace period, and then end those that cannot be left.
 
-    async def _deregister(self) -> None:
+        Return the function that leaves the others.
+        """
+        await self._wait_for(self._running.values(), self._settings.grace_s)
+        leave = None if self._refusal else self._leave_commands  # or another worker repeats them
+        await self._wait_for(
+            self._cancel(
+                command
+                for command in self._running.values()
+                if not (leave and command.can_outlive_worker) or command.is_ending
+            )
+        )
+        return leave
+
+    async def _wait_for(
+        self, commands: Iterable[_RunningCommand], seconds: float | None = None
+    ) -> None:
+        if tasks := [command.task for command in commands if command.task]:
+            await asyncio.wait(tasks, timeout=seconds)
+
+    def _cancel(self, commands: Iterable[_RunningCommand]) -> list[_RunningCommand]:
+        cancelled = list(commands)
+        for command in cancelled:
+            if command.task:
+                _cancel_once(command.task)
+        return cancelled
+
+    async def _say_goodbye(self) -> None:
+        """Deliver the last results and logs, and deregister unless the next worker has runs."""
         try:
-            path = f"{self._path}?session={self._session}"
-            await self._link.call("DELETE", path, None, dict)
-        except ChronosError as error:
-            log.warning("failed to deregister the worker", reason=str(error))
+            async with asyncio.timeout(LAST_REQUEST_S if self._left else None):
+                while len(self._journal):
+                    await self._deliver()
+                if not self._left:
+                    await self._link.call(
+                        "DELETE", f"{self._path}?session={self._session}", None, dict
+                    )
+        except (ChronosError, TimeoutError) as error:
+            log.warning("the cluster was not told that the worker stops", reason=str(error))
+        if self._left:
+            log.info(
+                "commands are left to the next worker, and end if none starts in time",
+                count=self._left,
+                seconds=SUCCESSOR_WAIT_S,
+            )
+        if self._backlog:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(LAST_REQUEST_S if self._left else None):
+                    await self._backlog.upload_rest()
 
     @property
     def _path(self) -> str:
@@ -259,15 +319,22 @@ class WorkerProgram:
         """
         while len(self._journal):
             await self._deliver()
-        settings = self._settings
+        settings, holds = self._settings, tuple(self._running)
         request = Register(self._session, dict(settings.labels), VERSION, settings.slots)
         try:
-            described = structs.replace(request, machine=settings.machine)
-            await self._link.call("PUT", self._path, described, dict)
+            described = structs.replace(request, machine=settings.machine, holds=holds or UNSET)
+            response = await self._link.call("PUT", self._path, described, dict)
         except Denied as error:
-            if error.field != "body":  # nodes of earlier releases cannot parse the machine
+            if error.field != "body":  # nodes of earlier releases cannot parse these fields
                 raise
-            await self._link.call("PUT", self._path, request, dict)
+            if holds:
+                log.warning("terminating the commands, because the cluster cannot hand them over")
+                await self._wait_for(self._running.values(), LAST_REQUEST_S)
+                await self._wait_for(self._cancel(self._running.values()))
+                await self._register()
+                return
+            response = await self._link.call("PUT", self._path, request, dict)
+        self._index = max(self._index, response.get("index", 0))
         settings.on_registered()
         log.info("worker registered", worker=settings.name, labels=dict(settings.labels))
 
@@ -316,7 +383,9 @@ class WorkerProgram:
                 running.is_ending = True
                 _cancel_once(running.task)
         for order in handed.orders:
-            self._start_command(order)
+            # The assignment may be delivered twice.
+            if HeldAttempt(order.execution_id, order.attempt) not in self._running:
+                self._start_command(order, self._run)
         ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
         self._set_leases(ordered if wait_s else request.holds, handed, sent_s)
         self._link.learn_members(handed.nodes)
@@ -327,7 +396,7 @@ class WorkerProgram:
     async def _renew_forever(self) -> None:
         while True:
             await asyncio.sleep(RENEW_S)
-            if self._running:
+            if self._running and self._is_registered:
                 await self._renew()
 
     async def _renew(self) -> None:
@@ -352,20 +421,24 @@ class WorkerProgram:
 
     # ---- running -----------------------------------------------------------------------------
 
-    def _start_command(self, order: Order) -> None:
+    def _start_command(self, order: Order, run: RunOrder, age_s: float = 0.0) -> _RunningCommand:
         attempt = HeldAttempt(order.execution_id, order.attempt)
-        if attempt in self._running:  # the assignment was delivered twice
-            return
         log = LogWriter(self._logs if order.stores_log else None, order.log_id)
         running = self._running[attempt] = _RunningCommand(
-            log, order.needs_slot or self._settings.limits_all
+            log, order.needs_slot or self._settings.limits_all, order.can_outlive_worker
         )
-        running.task = asyncio.create_task(self._execute(order, attempt, running))
+        running.task = asyncio.create_task(self._execute(order, run, running, age_s))
+        return running
 
-    async def _execute(self, order: Order, attempt: HeldAttempt, running: _RunningCommand) -> None:
-        began_us = self._clock.monotonic_us()
+    async def _execute(
+        self, order: Order, run: RunOrder, running: _RunningCommand, age_s: float
+    ) -> None:
+        attempt = HeldAttempt(order.execution_id, order.attempt)
+        began_us = self._clock.monotonic_us() - round(age_s * 1e6)
         try:
-            ran = await self._run(order, running.log, lambda: running.lease_end)
+            ran = await run(order, running.log, lambda: running.lease_end)
+        except LeftToSuccessor:
+            self._left += 1
         except asyncio.CancelledError:
             log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported

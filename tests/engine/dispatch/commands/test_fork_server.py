@@ -208,7 +208,7 @@ async def test_nothing_of_one_command_reaches_another(runner, tmp_path):
     (second_shim,) = set(server.children()) - {first_shim}
     processes = first_shim, second_shim, server
     assert [b"c4n4ry" in memory_of(process.pid) for process in processes] == [True, False, False]
-    shared = os.stat(os.devnull).st_ino, os.fstat(shim_pool._owner_lock()).st_ino
+    shared = os.stat(os.devnull).st_ino, os.fstat(shim_pool.owner_lock()).st_ino
     assert open_inodes(first_shim.pid) & open_inodes(second_shim.pid) == set(shared)
     for folder in (tmp_path, other):
         (folder / "finish").touch()
@@ -266,7 +266,7 @@ def test_commands_start_after_the_installed_files_have_changed(tmp_path):
         "for name in ('dispatch/commands', 'core/system'): shutil.rmtree(f'engine/{name}')",
         # The owner's descriptors may have the numbers at which a command gets its files.
         "while os.dup(0) < shim.FIRST_FILE - 1: pass",
-        "assert shim_pool._owner_lock() == shim.FIRST_FILE",
+        "assert shim_pool.owner_lock() == shim.FIRST_FILE",
         "print((await start('#!/bin/sh\\necho ran')).output, end='')",
     )
     assert subprocess.check_output(command, cwd=tmp_path, stdin=subprocess.DEVNULL) == b"ran\n"
