@@ -17,8 +17,6 @@ from engine.state.view import View
 TRANSFER_TIMEOUT_S = 3.0
 MIXED_DRAIN_S = 0.5
 """Seconds that a stopping leader waits for attempts that an older release would send again."""
-CONTACT_SHARE = 0.8
-"""Share of the election timeout within which only a transfer can start an election."""
 POLL_INTERVAL_S = 0.02
 
 
@@ -29,32 +27,19 @@ class LeadershipTransfer:
         raft: this node's Raft instance.
         view: the cluster state, with the other nodes.
         leader: forwards the request if this node is not the leader.
-        timeout_s: the shortest election timeout.
     """
 
-    def __init__(self, raft: RaftNode, view: View, leader: LeaderClient, timeout_s: float):
+    def __init__(self, raft: RaftNode, view: View, leader: LeaderClient):
         self._raft = raft
         self._view = view
         self._leader = leader
-        self._contact_s = CONTACT_SHARE * timeout_s
-        self._predecessor: str | None = None
-
-    def note_candidacy(self) -> None:
-        """Remember the leader if it has asked this node to take over. Runs in the tick thread."""
-        status = self._raft.status()
-        self._predecessor = status.leader if status.silence_s < self._contact_s else None
 
     def live_peers(self) -> list[str]:
-        """Return the nodes that have handed over to this new leader, or have stored its claim.
+        """Return the nodes that may still finish their attempts, because their link is open.
 
-        This never waits for a response, which would delay the failover after a crash.
+        A crash closes it, and a pause does not. This never waits, which would delay a failover.
         """
-        live = {
-            peer.address
-            for peer in self._raft.status().peers
-            if peer.connected
-            and (peer.address == self._predecessor or (peer.match_index or 0) >= self._view.epoch)
-        }
+        live = {peer.address for peer in self._raft.status().peers if peer.connected}
         return [node.node for node in self._view.members() if node.raft_address in live]
 
     async def transfer(self, to: str | None, *, forward: bool = True) -> None:

@@ -267,6 +267,7 @@ class Node:
         finally:
             log.info("node is stopping", node=self.id)
             self._hang_detector.stop()
+            self.raft.withdraw_candidacy()
             if self._tasks:
                 self._tasks[0].cancel()  # leadership: stop planning before the transfer
                 await replication.hand_over.before_stop(self._is_idle)
@@ -432,8 +433,6 @@ class Node:
 
     def _on_role(self, role: str) -> None:
         log.info("raft role", node=self.id, role=role)
-        if role == "candidate":
-            self._replication.hand_over.note_candidacy()
         self._leadership.on_role(role)
 
     def _on_fatal(self, reason: str) -> None:

@@ -155,9 +155,7 @@ class Replication:
         self.leader_calls = LeaderClient(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
         )
-        self.hand_over = LeadershipTransfer(
-            self.raft, view, self.leader_calls, raft.heartbeat_timeout_us / 1e6
-        )
+        self.hand_over = LeadershipTransfer(self.raft, view, self.leader_calls)
 
         self.keyring = Keyring(
             cluster.data_dir / KEYS,

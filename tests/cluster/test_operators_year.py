@@ -129,6 +129,25 @@ def test_a_former_leader_follows_the_redirect_of_its_request(nodes):
         assert [arrival.path for arrival in sink.arrivals] == ["/see-other", "/result"]
 
 
+def test_a_short_pause_of_the_leader_repeats_no_request(nodes):
+    former, other = nodes.leader(), nodes.followers()[0]
+    with target() as sink:
+        sink.may_respond.clear()
+        run = start_request(other, sink)
+        wait_for(lambda: sink.arrivals)
+        epoch = other.status()["epoch"]
+        os.kill(former.pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda: other.status()["epoch"] > epoch)
+            with target() as second:  # the new leader sends only after it has leased the request
+                assert final_status(other, start_request(other, second)) == "success"
+        finally:
+            os.kill(former.pid, signal.SIGCONT)
+        sink.may_respond.set()
+        assert final_status(other, run) == "success"
+        assert len(sink.arrivals) == 1
+
+
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
 def test_the_request_of_a_failed_leader_is_repeated(nodes, fault):
     former, other = nodes.leader(), nodes.followers()[0]

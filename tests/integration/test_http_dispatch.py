@@ -303,6 +303,25 @@ def test_nothing_is_sent_while_the_lease_is_in_doubt(target: str) -> None:
     bench.worker.stop(SECOND)
 
 
+@pytest.mark.parametrize("is_pooled", [False, True])
+def test_a_request_that_began_before_a_pause_is_not_sent_without_the_lease(
+    target: str, monkeypatch: pytest.MonkeyPatch, is_pooled: bool
+) -> None:
+    confirmations = [True]
+    bench = Bench(may_send=lambda: bool(confirmations and confirmations.pop()))
+    if is_pooled:
+        confirmations += [True] * 9
+        assert bench.one(webhook={"url": target}).outcome == "success"
+        bench.results.clear()
+    confirmations[:] = [True]
+    for module in ("plain", "curl_sends"):
+        monkeypatch.setattr(f"engine.dispatch.http.{module}.STALE_US", -1)
+    result = bench.one(webhook={"url": target})
+    bench.worker.stop(SECOND)
+    assert (result.reached, result.retry_after_us, len(Handler.seen)) == (False, 0, is_pooled)
+    assert "no longer sure that it is the leader" in result.error
+
+
 def test_queued_attempts_are_dropped_when_leadership_is_lost(target: str) -> None:
     bench = Bench(may_send=lambda: False)
     bench.worker.submit([request("exe_1", webhook={"url": target})])

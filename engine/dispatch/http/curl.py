@@ -44,6 +44,7 @@ class CurlHttp:
         self._reactor = reactor
         self._settings = settings
         self._network = network
+        self._may_send = may_send
         self._limits = limits
         self._clock = clock
         self._running: dict[Any, CurlHandle] = {}
@@ -83,7 +84,8 @@ class CurlHttp:
         kept_max = self._limits.response_limit(request.execution)
         # A status response is parsed, so it is needed in full.
         read_max = kept_max if request.execution.lease is None else READ_BYTES_MAX
-        sends = SendGuard(self._clock, is_pooled=resending.may_reuse_connection(request))
+        is_pooled = resending.may_reuse_connection(request)
+        sends = SendGuard(self._clock, is_pooled, self._may_send, self._reactor.woke_us)
         started_us = self._clock.now_us()
         transfer = Transfer(
             request, prepared, self._settings, sends, started_us, kept_max, read_max, bytearray()

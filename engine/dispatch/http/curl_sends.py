@@ -15,7 +15,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from engine.core.clock import Clock
-from engine.dispatch.http.resending import may_resend
+from engine.dispatch.dispatcher import MaySend
+from engine.dispatch.http.resending import STALE_US, may_resend
 
 _LOG_TEXT: Final = 0
 """The kind of debug information that is libcurl's own text, and not data from the target."""
@@ -32,6 +33,8 @@ class SendGuard:
     Attributes:
         is_pooled: whether the request may share a connection with others. libcurl resends it after
             a closure only if it did.
+        may_send: confirms the lease of an attempt that began long ago, at `begun_us`.
+        is_stale: whether the transfer was aborted for lack of that lease.
         is_blocked: whether the transfer was aborted to prevent a send.
         needs_restart: whether that send is allowed, but only on a new connection.
         is_adapted: whether libcurl changed the request as the target demanded. A restart would
@@ -41,6 +44,9 @@ class SendGuard:
 
     clock: Clock
     is_pooled: bool
+    may_send: MaySend
+    begun_us: int
+    is_stale: bool = False
     count: int = 0
     is_blocked: bool = False
     needs_restart: bool = False
@@ -70,6 +76,9 @@ class SendGuard:
     def allows_send(self) -> bool:
         """Return whether libcurl may send the request now, and count the send if so."""
         now_us = self.clock.monotonic_us()
+        if now_us - self.begun_us > STALE_US and not self.may_send():
+            self.is_stale = True
+            return False
         if self.count and not self.needs_restart:
             # A restart undoes an adaptation that was not logged, so the target demands it again.
             sends_max = 3 if self.is_adapted and self.restarted_after_us else 2

@@ -17,7 +17,7 @@ from engine.core.ids import ExecutionId
 from engine.core.system.sockets import nonblocking_socket
 from engine.dispatch import pooling
 from engine.dispatch.deadlines import Deadlines
-from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
+from engine.dispatch.dispatcher import Ended, MaySend, Request, WorkerLimits
 from engine.dispatch.http.headers import identity_header_lines
 from engine.dispatch.http.lookup import Address, DnsCache
 from engine.dispatch.http.outbound import HttpSettings
@@ -28,7 +28,7 @@ from engine.dispatch.http.recording import (
     timed_out,
 )
 from engine.dispatch.http.redirects import ended_or_redirected, follows_redirects_for
-from engine.dispatch.http.resending import may_resend, may_reuse_connection
+from engine.dispatch.http.resending import STALE_ERROR, STALE_US, may_resend, may_reuse_connection
 from engine.dispatch.http.response import READ_BYTES_MAX, MalformedResponse, ResponseParser
 from engine.dispatch.reactor import Reactor
 from engine.model.runs.execution import AttemptOutcome
@@ -62,10 +62,16 @@ class PlainHttp:
     """
 
     def __init__(
-        self, reactor: Reactor, limits: WorkerLimits, clock: Clock, settings: HttpSettings
+        self,
+        reactor: Reactor,
+        limits: WorkerLimits,
+        clock: Clock,
+        settings: HttpSettings,
+        may_send: MaySend,
     ):
         self.reactor = reactor
         self._settings = settings
+        self._may_send = may_send
         self._limits = limits
         self._clock = clock
         self._running: dict[tuple[ExecutionId, int], Exchange] = {}
@@ -118,10 +124,14 @@ class PlainHttp:
     def _send_outgoing(self) -> None:
         """Send the requests that were assigned to pooled connections."""
         outgoing, self._outgoing = self._outgoing, []
-        now_us = self._clock.monotonic_us()
         for exchange, connection, message in outgoing:
             if exchange.connection is not connection:
                 continue  # aborted, or the connection was closed meanwhile
+            now_us = self._clock.monotonic_us()  # the process may be paused between two sends
+            if now_us - exchange.begun_us > STALE_US and not self._may_send():
+                self.fail_exchange(exchange, (_FAILED, STALE_ERROR))
+                self.reactor.wake()
+                continue
             sent = connection.send(message)
             if sent is None:
                 self._reconnect(exchange)
@@ -247,6 +257,9 @@ class PlainHttp:
             self._lookup.prefer(connection.pool_key, connection.address)
         now_us = exchange.connected_us = self._clock.monotonic_us()
         exchange.connect_by_us = 0
+        if now_us - exchange.begun_us > STALE_US and not self._may_send():
+            self.fail_exchange(exchange, (_FAILED, STALE_ERROR))
+            return
         connection.watch_responses()
         sent = connection.send(_message(exchange.request, exchange.prepared))
         if sent:

@@ -16,6 +16,13 @@ from engine.model.jobs.job import Guarantee, JobSpec
 CROSSING_US_MAX: Final = 500_000
 """The longest round trip. A close that arrives later was sent after the request had arrived."""
 
+STALE_US: Final = 500_000
+"""After this time since an attempt began, another leader may exist, so its lease is checked again.
+
+An earlier check would fail attempts whenever a heartbeat is late.
+"""
+STALE_ERROR: Final = "the attempt was not sent: this node was no longer sure that it is the leader"
+
 _AT_LEAST_ONCE: Final = Guarantee.AT_LEAST_ONCE
 
 

@@ -24,6 +24,7 @@ from engine.dispatch.http.recording import (
     attempt_result,
     timed_out,
 )
+from engine.dispatch.http.resending import STALE_ERROR
 from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
@@ -138,6 +139,8 @@ class Transfer(msgspec.Struct, eq=False, gc=False):
     def _failure(self, error: CurlError, total_us: int) -> AttemptFailure:
         if self.refusal:
             return AttemptOutcome.FAILED, self.refusal
+        if self.sends.is_stale:
+            return AttemptOutcome.FAILED, STALE_ERROR
         if self.sends.is_blocked:
             error = pycurl.E_GOT_NOTHING, "it may have processed the request"
         number, text = error

@@ -65,7 +65,7 @@ class HttpDispatcher:
         self._network = ways = CurlNetwork(settings, clock)
         self._may_send = may_send
         self._clock = clock
-        self._plain = PlainHttp(reactor, limits, clock, settings)
+        self._plain = PlainHttp(reactor, limits, clock, settings, may_send)
         self._curl = CurlHttp(
             reactor, limits, clock, settings, ways, may_send=may_send, egress_of=egress_of
         )

@@ -243,6 +243,10 @@ class RaftNode:
         """Return whether this node leads and no other node can have become leader."""
         return not self._stopped and self._replica.lease_ok()
 
+    def withdraw_candidacy(self) -> None:
+        """Keep this node from becoming leader while another can, because it is about to stop."""
+        self._replica.is_stopping = True
+
     def transfer(self, to: str | None) -> None:
         """Ask to transfer leadership to `to`, or to the most up-to-date follower; leader only."""
         self._run_in_tick_thread(

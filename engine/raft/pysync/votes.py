@@ -14,6 +14,7 @@ This fixes the following defects in PySyncObj:
   leader stops appending until the successor has caught up, for at most one election timeout.
 - Votes are counted by sender. The library counts responses, so one voter could count twice.
 - A node with a slow disk hands over leadership, and stands for election only if no other node does.
+- A node that is stopping declines a transfer, and likewise stands only if no other node does.
 - Lease: leadership is certain for 0.8 of the minimum timeout after sending the last heartbeat that
   a majority acknowledged, because no pre-vote can succeed before then.
 """
@@ -27,7 +28,7 @@ from engine.raft.pysync.library import LEADER, SyncObj, log, now
 
 LEASE_SHARE = 0.8  # of the minimum timeout; the rest allows for clock drift
 SLOW_DISK_HANDOVER_INTERVAL_S = 10.0  # between handover attempts by a leader with a slow disk
-SLOW_DISK_CANDIDATE_TIMEOUTS = 4  # maximum timeouts without a leader before a slow-disk node stands
+LAST_RESORT_TIMEOUTS = 4  # maximum timeouts without a leader before a slow or stopping node stands
 STALL_GRACE_TIMEOUTS_MAX = 3.0  # maximum timeouts since the first late tick without leader contact
 QUIET_SHARE = 0.9  # of the minimum timeout without leader contact, before granting votes
 _NEVER = 1 << 62
@@ -48,6 +49,7 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self._handover: tuple[Any, float, bool] | None = None
         self._no_lease_before = self._give_way_at = 0.0
         self.lease_until = 0.0  # seconds on the library's clock; read by other threads
+        self.is_stopping = False  # set by another thread
         super().__init__(*args, **kwargs)
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
@@ -79,11 +81,10 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._forced = False
             return
         self._stand_at(tick_time + self._SyncObj__generateRaftTimeout() / 2)
-        if (
-            self._disk_slow()
-            and tick_time - self._last_contact
-            < SLOW_DISK_CANDIDATE_TIMEOUTS * self.conf.raftMaxTimeout
-        ):
+        is_needed = (
+            tick_time - self._last_contact >= LAST_RESORT_TIMEOUTS * self.conf.raftMaxTimeout
+        )
+        if (self.is_stopping or self._disk_slow()) and not is_needed:
             return  # any other node would be a better leader
         self._prevote_term = self.raftCurrentTerm + 1
         self._prevotes = {self.selfNode}
@@ -128,6 +129,8 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._count_pre_vote(node, message)
         elif kind == "released":
             self._released = (node, message["term"])
+        elif kind == "timeout_now" and self.is_stopping:
+            log.info("leadership declined, because this node is stopping")
         else:
             if kind == "timeout_now" and node == self._getLeader():
                 self._forced, self._voters = True, set()

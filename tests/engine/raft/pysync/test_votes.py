@@ -48,6 +48,23 @@ def test_r7_returning_follower_does_not_depose_the_leader(world: World) -> None:
     assert {r.raftCurrentTerm for r in world.replicas.values()} == {term}
 
 
+def test_a_stopping_node_leads_only_if_no_other_can(world: World) -> None:
+    head = _leader(world)
+    followers = [name for name in world.names if name != head]
+    *stopping, other = followers
+    for name in stopping:
+        world.replicas[name].is_stopping = True
+    world.replicas[head].transferLeadership(Node(stopping[0]))
+    _pass(world, 5.0)
+    assert _leader(world) == head
+    _isolate(world, head)
+    _pass(world, 10.0)
+    assert _leader(world) == other
+    _isolate(world, other)
+    _pass(world, 20.0)
+    assert _leader(world) in stopping
+
+
 def test_isolated_follower_reports_no_leader(world: World) -> None:
     head = _leader(world)
     away = next(n for n in world.names if n != head)
