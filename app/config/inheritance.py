@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from typing import Any, Final
 
@@ -19,6 +20,9 @@ _PER_NODE: Final = re.compile(
 """Settings that are expected to differ between nodes."""
 _LOCAL: Final = re.compile(r".*(_file|_folders|\.files|\.socket|\.archive|_users|\.client_auth)")
 """Settings that should agree, but depend on the files or users of a machine."""
+BACKUP_FOLDERS: Final = "cluster.backup_folders"
+SHARED_ON_REQUEST: Final = (BACKUP_FOLDERS, "cluster.memory_limit")
+"""Settings that an administrator can set for all nodes, but that no node copies from another."""
 SENSITIVE: Final = (
     *("auth.keys", "auth.oidc.client_secret"),
     *("dispatcher.http.proxy", "notifications.watcher_url"),
@@ -27,14 +31,28 @@ SENSITIVE: Final = (
 
 
 def cluster_wide_keys() -> list[str]:
-    """Return the keys of the inherited settings that an administrator can change for all nodes."""
+    """Return the keys of the settings that an administrator can change for all nodes."""
     # Whether a node may run without logins depends on its own listeners.
     excluded = (COMMAND_MODES, "dispatcher.commands.users", "auth.type", SECRET, PREVIOUS_SECRET)
     return [
         key
         for key in map(".".join, setting_paths(Config))
-        if not (_PER_NODE.fullmatch(key) or _LOCAL.fullmatch(key) or key in excluded)
+        if key in SHARED_ON_REQUEST
+        or not (_PER_NODE.fullmatch(key) or _LOCAL.fullmatch(key) or key in excluded)
     ]
+
+
+def cluster_wide_values(config: Config) -> dict[str, Any]:
+    """Return the cluster-wide settings that any of a node's sources sets, in their JSON form."""
+    values: dict[str, Any] = {}
+    for name, section in config.sections.items():
+        values |= explicit_settings(section, f"{name}.")
+    return {key: json_value(values[key]) for key in cluster_wide_keys() if key in values}
+
+
+def json_value(value: Any) -> Any:
+    """Convert a setting's value to plain types, because msgspec rejects sizes and paths."""
+    return json.loads(json.dumps(value, default=os.fspath))
 
 
 def inherited_settings(config: Config) -> tuple[dict[str, Any], list[str]]:
@@ -48,7 +66,7 @@ def inherited_settings(config: Config) -> tuple[dict[str, Any], list[str]]:
             if _PER_NODE.fullmatch(key):
                 continue
             if name in Config.model_fields and not _LOCAL.fullmatch(key):
-                inherited[key] = json.loads(json.dumps(value))  # msgspec rejects a `ByteSize`
+                inherited[key] = json_value(value)
             elif value:
                 local.append(key)
     return inherited, local

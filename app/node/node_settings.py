@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 
 from app.config.generated import OVERRIDDEN
-from app.config.inheritance import SENSITIVE, cluster_wide_keys, inherited_settings
+from app.config.inheritance import SENSITIVE, cluster_wide_values
 from app.config.machine import allowed_commands
 from app.config.node import Config
 from engine.core.alarms import Alarm
@@ -78,12 +78,10 @@ class NodeSettings:
 
     @cached_property
     def _values(self) -> dict[str, Any]:
-        values, _ = inherited_settings(self._config)
         # The hash is short, so that it cannot confirm a guessed password.
         return {
-            key: f"hash:{secret_hash(values[key])[:4]}" if key in SENSITIVE else values[key]
-            for key in cluster_wide_keys()
-            if key in values
+            key: f"hash:{secret_hash(value)[:4]}" if key in SENSITIVE else value
+            for key, value in cluster_wide_values(self._config).items()
         }
 
 

@@ -7,22 +7,27 @@ or that copied it when it joined.
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from msgspec.structs import replace
 
 from app.config.generated import generated_settings
 from app.config.inheritance import (
+    BACKUP_FOLDERS,
     SENSITIVE,
     cluster_wide_keys,
     explicit_settings,
     inherited_settings,
+    json_value,
 )
 from app.config.load import Config, load_config, parse_sections
 from app.features.cluster_settings import RECORD
 from app.node.context import NodeContext
 from app.node.node_settings import SettingsReport
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.resource import CLUSTER_SETTINGS, Resource
 from engine.state.messages.resources import Draft
 
@@ -56,7 +61,7 @@ async def changed_record(node: NodeContext, changes: Mapping[str, Any]) -> Draft
     values = await read_values(node, replace(record, body=body, sealed=sealed))
     for name, section in parse_sections(inherited_settings(node.config)[0] | values):
         parsed = explicit_settings(section, f"{name}.")
-        body |= {key: json.loads(json.dumps(parsed[key])) for key in changes if key in parsed}
+        body |= {key: json_value(parsed[key]) for key in changes if key in parsed}
     for key in SENSITIVE:
         if body.get(key) is not None:
             await node.keyring.ready()
@@ -77,8 +82,22 @@ def config_after_restart(node: NodeContext, changes: Mapping[str, Any]) -> Confi
     Raises:
         InvalidDocument: it would not start.
     """
+    for folder in changes.get(BACKUP_FOLDERS) or ():
+        _check_backup_folder(node, folder)
     generated = {**generated_settings(node.data_dir), **changes}
     return load_config(node.config.file, node.config.flags, generated=generated)
+
+
+def _check_backup_folder(node: NodeContext, folder: str) -> None:
+    """Refuse a folder through which a backup could change the node's own log and keys."""
+    path, data_dir = Path(os.path.realpath(folder)), node.data_dir.resolve()
+    if not os.path.isabs(folder):
+        reason = f"{folder} is not an absolute path"
+    elif path.is_relative_to(data_dir) or data_dir.is_relative_to(path):
+        reason = f"{folder} overlaps the data directory {data_dir}"
+    else:
+        return
+    raise InvalidDocument([Problem(BACKUP_FOLDERS, reason, "use a folder such as /mnt/backups")])
 
 
 def settings_reports(node: NodeContext) -> dict[str, SettingsReport]:

@@ -30,7 +30,7 @@ from app.config.generated import (
     read_generated,
     write_generated,
 )
-from app.config.inheritance import explicit_settings, inherited_settings
+from app.config.inheritance import cluster_wide_values, explicit_settings, inherited_settings
 from app.config.load import Config, is_loopback, load_config, split_address
 from app.features.setup.client import request_join
 from app.features.setup.protocol import JoinResponse, SetupError, Token
@@ -351,6 +351,7 @@ def _check_settings(config: Config, offer: JoinResponse) -> None:
 
 def _report_settings(config: Config, offer: JoinResponse) -> None:
     own, local = inherited_settings(config)
+    own |= cluster_wide_values(config)
     different = [key for key, value in offer.settings.items() if own.get(key) != value]
     different += [key for key in offer.local_settings if key not in local]
     if copied := [key for key in offer.settings if key not in different]:

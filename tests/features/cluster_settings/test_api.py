@@ -16,6 +16,10 @@ PATH = "/api/v1/cluster/settings"
         ("scheduler.execution_timeout", "soon", "scheduler.execution_timeout"),
         ("cluster.raft.heartbeat_timeout", "1m", "would not start"),
         ("auth.keys", [{"name": "ops", "key_file": "key"}], "names a file"),
+        ("cluster.memory_limit", "1MiB", "cluster.memory_limit"),
+        ("cluster.backup_folders", "backups", "is not an absolute path"),
+        ("cluster.backup_folders", "/", "overlaps the data directory"),
+        ("dispatcher.secrets.files", "/etc", "not a cluster-wide setting"),
     ],
 )
 async def test_a_bad_setting_is_refused(door, client, key, value, reason):
@@ -29,6 +33,20 @@ async def test_every_setting_can_be_unset_and_values_are_stored_in_one_form(clie
     settings = dict.fromkeys(cluster_wide_keys()) | {"history.logs.size_max": "2MiB"}
     listed = (await client.patch(PATH, json={"settings": settings})).json()["data"]["settings"]
     assert [setting["value"] for setting in listed if setting["value"]] == [2 << 20]
+
+
+async def test_the_backup_folders_and_the_memory_limit_can_be_set(client):
+    settings = {"cluster.memory_limit": "2GiB", "cluster.backup_folders": "/mnt/a,/mnt/b"}
+    listed = (await client.patch(PATH, json={"settings": settings})).json()["data"]["settings"]
+    values = {setting["key"]: setting["value"] for setting in listed}
+    assert [values[key] for key in settings] == [2 << 30, ["/mnt/a", "/mnt/b"]]
+
+
+async def test_a_link_into_the_data_directory_is_no_backup_folder(door, client, tmp_path):
+    (tmp_path / "link").symlink_to(door.context.data_dir.absolute() / "raft")
+    settings = {"cluster.backup_folders": [str(tmp_path / "link")]}
+    response = await client.patch(PATH, json={"settings": settings})
+    assert "overlaps the data directory" in response.text
 
 
 @pytest.mark.parametrize("query", ["", "?name=local-request-absent", "?name=secrets.key"])
