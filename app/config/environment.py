@@ -58,6 +58,14 @@ def has_node_url() -> bool:
     return bool(os.environ.get(URL, "").strip())
 
 
+def restarts_by_exit() -> bool:
+    """Return whether a supervisor starts the node again when it exits with status 75.
+
+    Only such a start rebuilds systemd's sandbox, and so makes a new backup folder writable.
+    """
+    return os.environ.get("CHRONOS_RESTART_BY_EXIT") == "1"
+
+
 def chosen_namespace() -> str:
     """Return the namespace that the user has chosen as their home, or ""."""
     return os.environ.get("CHRONOS_DEFAULT_NAMESPACE", "").strip()

@@ -54,8 +54,10 @@ class NodeSettings:
         self.has_cluster_values = (config.cluster.data_dir / OVERRIDDEN).exists()
         self.checked = asyncio.Event()
         """Set once the node no longer expects to restart for the cluster's settings."""
-        self.outdated = asyncio.Event()
-        """Set if it started without settings that the cluster already had. It then restarts."""
+        self.restart_requested = asyncio.Event()
+        """Set by an administrator, or if the node started without settings that the cluster had."""
+        self.stored_version = 0
+        """The version of the cluster-wide settings that the next start would use."""
 
     def report(self) -> SettingsReport:
         secrets = tuple(map(secret_hash, self.secrets))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import gc
+import os
 import signal
 import sys
 from collections.abc import Coroutine
@@ -12,6 +13,7 @@ from typing import Any, Final
 
 import structlog
 
+from app.config.environment import restarts_by_exit
 from app.config.load import Config
 from app.node.datadir import (
     FROM_ARCHIVE,
@@ -110,7 +112,7 @@ async def _run(config: Config) -> int:
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
     async with node.running():
-        events = stop, node.failed, node.settings.outdated
+        events = stop, node.failed, node.settings.restart_requested
         await _first_of(*(event.wait() for event in events), _until_redundant(node, config))
         is_redundant = not any(event.is_set() for event in events)
         if node.raft.error:
@@ -129,9 +131,9 @@ async def _run(config: Config) -> int:
     if should_restart and not stop.is_set():
         log.warning("disk is writable; restarting node from its files", node=node.id)
         return RESTART_CODE
-    if node.settings.outdated.is_set() and not stop.is_set():
+    if node.settings.restart_requested.is_set() and not stop.is_set():
         log.warning("restarting to apply the cluster's settings", keys=node.settings.pending)
-        return RESTART_CODE
+        return os.EX_TEMPFAIL if restarts_by_exit() else RESTART_CODE
     return 1 if node.failed.is_set() else 0
 
 

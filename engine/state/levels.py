@@ -138,6 +138,7 @@ class Rules:
         # Not released yet.
         self.hands_over_commands: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
+        self.restarts_on_request: Final = level >= 7
         self.shares_machine_settings: Final = level >= 7
         self.shows_behavior_in_documents: Final = level >= 7
 

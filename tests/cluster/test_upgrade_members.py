@@ -9,7 +9,7 @@ from engine.core.version import LEVEL
 from engine.raft.membership import read_membership
 from tests.cluster.job_load import check_nothing_missed, start_jobs, wait_until_caught_up
 from tests.features.cluster.test_slips_cluster import wait_for_refusal
-from tests.features.setup.test_maintenance_cluster import ROTATION, control
+from tests.features.setup.test_maintenance_cluster import ROTATION, control, generated
 from tests.kit.cluster import ROOT, Cluster, job, target, wait_for
 from tests.kit.machines import open_site
 from tests.kit.releases import check_out
@@ -151,7 +151,7 @@ def test_a_cluster_from_init_and_join(nodes):
 
     assert "was rotated" in control(first, "rotate-secret")
     first.request("PATCH", SETTINGS, json=CHANGE)
-    wait_for(lambda: "n2 needs a restart" in str(first.status()["alarms"]))
+    wait_for(lambda: "scheduler.execution_timeout" in generated(second))
     second.stop()
     wait_until_caught_up(nodes, second.start())
     assert default_timeouts(nodes) == ["7m", "20m", "9m"]

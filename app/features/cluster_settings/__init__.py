@@ -1,4 +1,4 @@
-"""Cluster-wide settings, alarms about differences between nodes, and the Raft secret."""
+"""Cluster-wide settings, rolling restarts, alarms about differing nodes, and the Raft secret."""
 
 from __future__ import annotations
 
@@ -31,10 +31,13 @@ FEATURE = Feature(
     routes=(
         Routes("api:router", under=("/api/v1/cluster/settings", "/api/v1/cluster/secret")),
         Routes("preflight:router", under=("/internal/settings",)),
+        Routes("restart_api:router", under=("/api/v1/cluster/restart",)),
+        Routes("restart:router", under=("/internal/restart",)),
     ),
-    public_paths=("/internal/settings",),  # peers present their own token
+    public_paths=("/internal/settings", "/internal/restart"),  # peers present their own token
     commands=(
         Command("cluster settings", "cli:app"),
+        Command("cluster restart", "restart_cli:restart"),
         Command("cluster rotate-secret", "cli:rotate_secret"),
     ),
     services=(

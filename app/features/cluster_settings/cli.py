@@ -11,11 +11,15 @@ import typer
 
 from app.cli.listing import Listing, list_command
 from app.cli.output import write
-from app.cli.session import connected, refuse
+from app.cli.session import connected, print_notice, refuse
+from app.features.cluster_settings.restart_cli import restart
 
 app = typer.Typer(help="Manage the settings that all nodes share.", no_args_is_help=True)
 
 ROTATION_WAIT_S: Final = 60
+Restart = Annotated[
+    bool, typer.Option("--restart", help="Then restart the nodes in turn, to apply the change.")
+]
 
 
 @app.command("list")
@@ -36,17 +40,20 @@ def set_settings(
             help="Values are written as in environment variables. KEY=- reads standard input.",
         ),
     ],
+    should_restart: Restart = False,
 ) -> None:
     """Change settings for all nodes. Each node applies them at its next start."""
-    _change(context, dict(map(_parse, settings)))
+    _change(context, dict(map(_parse, settings)), should_restart)
 
 
 @app.command()
 def unset(
-    context: typer.Context, keys: Annotated[list[str], typer.Argument(help="Keys of the settings.")]
+    context: typer.Context,
+    keys: Annotated[list[str], typer.Argument(help="Keys of the settings.")],
+    should_restart: Restart = False,
 ) -> None:
     """Reset settings to their defaults, except where a node's own configuration sets them."""
-    _change(context, dict.fromkeys(keys))
+    _change(context, dict.fromkeys(keys), should_restart)
 
 
 def _parse(setting: str) -> tuple[str, Any]:
@@ -60,13 +67,14 @@ def _parse(setting: str) -> tuple[str, Any]:
         refuse(f"the value of {key} is not valid JSON: {error}")
 
 
-def _change(context: typer.Context, settings: dict[str, Any]) -> None:
+def _change(context: typer.Context, settings: dict[str, Any], should_restart: bool) -> None:
     with connected(context) as client:
         client.cluster.change_settings({"settings": settings})
-    write(
-        "saved; restart the nodes that chronosctl cluster status names, one at a time. "
-        "A node's own file, variables and flags take precedence."
-    )
+    write("saved; a node's own file, variables and flags take precedence")
+    if should_restart:
+        restart(context)
+    else:
+        print_notice("to apply the change, run: chronosctl cluster restart")
 
 
 def rotate_secret(context: typer.Context) -> None:

@@ -16,42 +16,57 @@ from engine.model.resource import CONNECTION
 from engine.state.view import View
 
 POLL_INTERVAL_S: Final = 2.5
+RESTART_DELAY_FACTOR: Final = 10
+"""A change may wait for a restart this many times as long as a node may be absent."""
 
 
 class SettingsMonitor:
-    """Repeats the comparison whenever a report, job or connection has changed."""
+    """Repeats the comparison whenever a report, job or connection has changed.
+
+    The alarm about a needed restart waits until no node has restarted for a while.
+    """
 
     def __init__(self, node: NodeContext):
         self._node = node
+        self._compared: object = None
+        self._differences: list[Alarm] = []
+        self._pending: dict[str, tuple[str, ...]] = {}
+        self._pending_since_us = 0
 
     async def run(self) -> None:
-        compared: object = None
         while True:
-            compared = await asyncio.to_thread(self._compare, compared)
+            reports = settings_reports(self._node)
+            await asyncio.to_thread(self._compare, reports)
+            alarms = [*self._restart_alarms(reports), *self._differences]
+            self._node.replication.settings.alarms = alarms
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    def _compare(self, compared: object) -> object:
-        reports, view = settings_reports(self._node), self._node.view
+    def _compare(self, reports: Mapping[str, SettingsReport]) -> None:
+        view = self._node.view
         differs = len({report.capabilities for report in reports.values()}) > 1
         inputs = reports, differs and (view.jobs(), view.resources(CONNECTION))
-        if inputs != compared:
-            alarms = {alarm.key: alarm for alarm in _alarms(reports, view, checks_jobs=differs)}
-            self._node.replication.settings.alarms = list(alarms.values())
-        return inputs
+        if inputs != self._compared:
+            alarms = _difference_alarms(reports, view) if differs else ()
+            self._differences = list({alarm.key: alarm for alarm in alarms}.values())
+        self._compared = inputs
 
-
-def _alarms(
-    reports: Mapping[str, SettingsReport], view: View, *, checks_jobs: bool
-) -> Iterator[Alarm]:
-    for node, report in reports.items():
-        if report.pending:
+    def _restart_alarms(self, reports: Mapping[str, SettingsReport]) -> Iterator[Alarm]:
+        now_us = self._node.clock.monotonic_us()
+        pending = {name: report.pending for name, report in reports.items() if report.pending}
+        if pending != self._pending:
+            self._pending, self._pending_since_us = pending, now_us
+        delay_us = RESTART_DELAY_FACTOR * self._node.config.cluster.absence_alarm_us
+        if pending and now_us - self._pending_since_us >= delay_us:
+            keys = sorted(set().union(*pending.values()))
             yield Alarm(
                 AlarmCode.RESTART_NEEDED,
-                f"the node {node} needs a restart: it has not applied the change of "
-                f"{', '.join(report.pending)}; restart the nodes one at a time",
-                node,
+                f"the cluster needs a restart: the change of {', '.join(keys)} is not in effect "
+                f"on {', '.join(pending)}; run chronosctl cluster restart",
             )
-    for job in view.jobs() if checks_jobs else ():
+
+
+def _difference_alarms(reports: Mapping[str, SettingsReport], view: View) -> Iterator[Alarm]:
+    for job in view.jobs():
         for spec in (
             part for part in job.spec.parts if part.target or part.secrets or part.connection
         ):

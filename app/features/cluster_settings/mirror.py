@@ -44,7 +44,8 @@ class SettingsMirror:
         is_new = await asyncio.to_thread(self._store, record, await read_values(node, record))
         started_us = node.clock.now_us() - node.control.uptime_s() * 1e6
         was_missed = is_new and settings.pending and record.updated_us < started_us
-        (settings.outdated if was_missed else settings.checked).set()
+        (settings.restart_requested if was_missed else settings.checked).set()
+        settings.stored_version = record.version
 
     def _store(self, record: Resource, values: dict[str, Any]) -> bool:
         """Store the record's values, and undo those that it has lost. Return if any changed."""

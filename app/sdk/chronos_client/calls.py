@@ -788,6 +788,23 @@ class Cluster(Asking):
         )
         return result
 
+    def get_restart_readiness(self) -> types.RestartReadiness:
+        """Ask every node whether it is ready for a restart, or back from one."""
+        result: types.RestartReadiness = self._asks("GET", "/api/v1/cluster/restart")
+        return result
+
+    def restart_node(
+        self, document: types.NodeRestart, *, idempotency_key: str | None = None
+    ) -> types.AcceptedRestart:
+        """Restart a node, which first hands over leadership and finishes its runs.
+
+        This is refused while another node is not ready, or if the node's configuration is invalid.
+        """
+        result: types.AcceptedRestart = self._asks(
+            "POST", "/api/v1/cluster/restart", document=document, key=idempotency_key
+        )
+        return result
+
     def set_time_back(self, *, idempotency_key: str | None = None) -> types.TimeCorrection:
         """Reset schedules to the current time after a wrong clock moved them into the future."""
         result: types.TimeCorrection = self._asks(

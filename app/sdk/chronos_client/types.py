@@ -24,6 +24,12 @@ class AcceptancePatch(TypedDict):
     silence: NotRequired[str | None]
 
 
+class AcceptedRestart(TypedDict):
+    """An accepted restart. It is complete once the node is ready with another instance."""
+
+    node_id: str
+
+
 class AdviceBackTest(TypedDict):
     """How a recommendation performed on runs that were not used to derive it.
 
@@ -6437,6 +6443,24 @@ class NightRun(TypedDict):
     load: float
 
 
+class NodeReadiness(TypedDict):
+    """Whether a node is ready for a restart, or back from one."""
+
+    node_id: str
+    instance: str
+    """An ID that changes with each restart. It is empty if the node does not respond."""
+    problem: str
+    """Why the node is not ready, such as "does not respond". It is empty if the node is ready."""
+
+
+class NodeRestart(TypedDict):
+    """A request to restart one node."""
+
+    node_id: str
+    instance: str
+    """The node's current instance. With another value nothing happens, so a retry is safe."""
+
+
 class NodeState(TypedDict):
     """The state of one step in a workflow run."""
 
@@ -8903,6 +8927,13 @@ Restart = TypedDict(
     },
 )
 """Options for resuming a finished workflow run."""
+
+
+class RestartReadiness(TypedDict):
+    """The readiness of all nodes."""
+
+    leader: str | None
+    nodes: list[NodeReadiness]
 
 
 class Result(TypedDict):

@@ -49,6 +49,12 @@ async def test_a_link_into_the_data_directory_is_no_backup_folder(door, client, 
     assert "overlaps the data directory" in response.text
 
 
+async def test_a_repeated_request_does_not_restart_the_next_instance(door, client):
+    restart = {"node_id": door.context.id, "instance": "an earlier one"}
+    assert (await client.post("/api/v1/cluster/restart", json=restart)).status_code == 202
+    assert not door.context.replication.settings.restart_requested.is_set()
+
+
 @pytest.mark.parametrize("query", ["", "?name=local-request-absent", "?name=secrets.key"])
 async def test_a_local_request_needs_its_file(client, query):
     assert (await client.post(f"/internal/local{query}")).status_code in (400, 403)

@@ -15,15 +15,6 @@ SECRET = "cluster.raft.secret"
 ROTATION = "/api/v1/cluster/secret/rotation"
 
 
-@pytest.fixture
-def nodes(site):
-    first = site.machine("n1").init()
-    for name in ("n2", "n3"):
-        site.machine(name).join(first.printed_token()).wait_until_healthy()
-    wait_for(lambda: len(first.voters()) == 3)
-    return site.machines[:]
-
-
 def control(node, arguments):
     login = f"chronosctl login {node.url} --user admin < {node.data_dir}/admin-password"
     return shell(node, f"{login} && chronosctl cluster {arguments}")
@@ -64,9 +55,7 @@ def test_settings_reach_every_node_and_its_own_file_wins(site, nodes):
     third.start()  # it has missed the change, so it restarts automatically
     wait_for(lambda: "restarting to apply" in third.log())
     third.wait_until_healthy()
-    wait_for(lambda: "n1 needs a restart" in alarms(second))
     restart(first, {})
-    wait_for(lambda: "needs a restart" not in alarms(second))
     assert "1h30m" in control(first, "settings list")
     for node, timeout in ((second, "7m"), (third, "1h30m")):
         document = job(node.name, "http://127.0.0.1:1", enabled=False)
@@ -90,7 +79,7 @@ def test_a_node_that_lacks_the_settings_gets_them_before_it_runs_a_job(site, mon
     first = site.machine("n1").init()
     change = {"settings": {"dispatcher.secrets.env": ["SHOP_TOKEN"]}}
     first.request("PATCH", "/api/v1/cluster/settings", json=change)
-    wait_for(lambda: "needs a restart" in alarms(first))
+    wait_for(lambda: "dispatcher.secrets.env" in generated(first))
     restart(first, {})
     with target() as server:
         document = job("tick", server.url, retry_policy={"max_attempts": 1})
