@@ -4,7 +4,12 @@ from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
     requires=("plugins",),
-    routes=(Routes("api:router", under=("/api/v1/backups/-", "/api/v1/backups/*/-")),),
+    setup="hooks:setup",
+    routes=(
+        Routes("api:router", under=("/api/v1/backups/-", "/api/v1/backups/*/-")),
+        Routes("location_check:router", under=("/internal/backup-location",)),
+    ),
+    public_paths=("/internal/backup-location",),  # peers present their own token
     commands=(Command("cluster backup", "cli:app", aliases=("backup",)),),
     server_commands=("server_cli:backup", "server_cli:restore"),
     pages=("backups",),

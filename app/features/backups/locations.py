@@ -72,6 +72,7 @@ class LocationResolver:
         if not any(path.is_relative_to(allowed) for allowed in self._allowed):
             reason = f"{self._node} may not write to {path}"
             raise ChronosError(
-                f"{reason}: add this directory to the setting cluster.backup_folders"
+                f"{reason}: add this directory to the setting cluster.backup_folders, with "
+                "chronosctl cluster settings set --restart"
             )
         return str(path)

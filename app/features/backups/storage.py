@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import shutil
 import tempfile
@@ -15,6 +16,7 @@ from typing import Any, BinaryIO, Final, TypeVar
 
 import msgspec
 
+from app.features.backups.folder_access import access_problem
 from app.features.backups.messages import StorageLocation
 from app.features.backups.ownership import OWNER_FILE, Claimant, ForeignLocation, Owner
 from engine.core.errors import ChronosError
@@ -63,7 +65,7 @@ class Storage:
         """List file names and sizes, in one folder or all. A missing folder counts as empty."""
         from pyarrow import fs
 
-        with _wrap_os_errors():
+        with self._wrap_os_errors():
             selector = fs.FileSelector(
                 self._full_path(folder), recursive=True, allow_not_found=True
             )
@@ -77,7 +79,7 @@ class Storage:
 
     def exists(self, name: str) -> bool:
         """Return whether the location has a file."""
-        with _wrap_os_errors():
+        with self._wrap_os_errors():
             return bool(self._fs.get_file_info(self._full_path(name)).is_file)
 
     def owner(self) -> Owner:
@@ -123,7 +125,7 @@ class Storage:
     def put(self, source: Path, name: str) -> None:
         """Upload a file to the storage location atomically."""
         self.claim()
-        with _wrap_os_errors(), source.open("rb") as file:
+        with self._wrap_os_errors(), source.open("rb") as file:
             self._upload(file, name)
 
     def touch(self, name: str) -> None:
@@ -144,7 +146,7 @@ class Storage:
                 raise error from None
 
     def _write(self, filesystem: Any, file: BinaryIO, name: str) -> None:
-        with _wrap_os_errors():
+        with self._wrap_os_errors():
             if self._location.is_bucket:
                 output = filesystem.open_output_stream(self._full_path(name), compression=None)
             else:
@@ -166,7 +168,7 @@ class Storage:
     def get(self, name: str, copy: Path) -> None:
         """Download a stored file to a local path."""
         with (
-            _wrap_os_errors(),
+            self._wrap_os_errors(),
             self._fs.open_input_stream(self._full_path(name), compression=None) as file,
             copy.open("wb") as out,
         ):
@@ -187,22 +189,24 @@ class Storage:
     def discard(self, name: str) -> None:
         """Delete a file from the storage location."""
         self.claim()
-        with _wrap_os_errors():
+        with self._wrap_os_errors():
             self._fs.delete_file(self._full_path(name))
 
     def remove(self, folder: str) -> None:
         """Delete a folder and its contents from the storage location."""
         self.claim()
-        with _wrap_os_errors():
+        with self._wrap_os_errors():
             self._fs.delete_dir(self._full_path(folder))
 
-
-@contextmanager
-def _wrap_os_errors() -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        raise StorageAccessError(str(error).partition(" Detail:")[0]) from error
+    @contextmanager
+    def _wrap_os_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            reason = str(error).partition(" Detail:")[0]
+            if error.errno in (errno.EACCES, errno.EROFS) and not self._location.is_bucket:
+                reason = access_problem(self._location.path) or reason
+            raise StorageAccessError(reason) from error
 
 
 def _bucket(location: StorageLocation, spare: Path, *, omits_checksums: bool = False) -> Any:

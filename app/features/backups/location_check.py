@@ -1,0 +1,103 @@
+"""Has every node check a backup's directory when the backup is saved.
+
+Problems are warnings, because a user may save the backup first and prepare the nodes afterwards.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+import httpx
+import msgspec
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import node_of
+from app.api.internal import internal_router, read_message
+from app.api.problems import answer
+from app.features.backups.folder_access import SAME_UID, access_problem
+from app.features.backups.locations import LocationResolver
+from app.features.backups.messages import StorageLocation
+from app.node.context import NodeContext
+from app.node.leader_calls import call_node
+from app.writes.policies import add_warning
+from engine.core.errors import ChronosError
+from engine.model.kinds import ValidatedResource
+from engine.model.kinds.storage_location import Placed
+from engine.state.levels import rules_at
+
+router = internal_router()
+
+PATH: Final = "/internal/backup-location"
+TIMEOUT_S: Final = 3.0
+"""How long a node waits for the directory, which may be on a server that is down."""
+
+
+class CheckResult(msgspec.Struct, frozen=True):
+    """Why a node cannot use a directory, or else the UID with which it would write there."""
+
+    problem: str = ""
+    uid: int | None = None
+
+
+async def warn_about_location(node: NodeContext, backup: ValidatedResource) -> None:
+    """Add a warning to the response for each node on which a backup would fail."""
+    location = StorageLocation(path=backup.body["place"])
+    if location.is_bucket or not backup.body.get("enabled", True):
+        return
+    checks = {node.id: _check_here(node, location)} | {
+        peer.node: _check_on_peer(node, peer.node, url, location)
+        for peer, url in node.peers.members()
+        if rules_at(peer.level).checks_backup_locations
+    }
+    results = dict(zip(checks, await asyncio.gather(*checks.values()), strict=True))
+    for problem in _problems(results):
+        add_warning(backup.kind, ("", backup.name), "place", f"backup {backup.name}: {problem}")
+
+
+def _problems(results: Mapping[str, CheckResult]) -> Iterator[str]:
+    """Yield the nodes' own problems, and whether one could not read the files of another.
+
+    >>> list(_problems({"n1": CheckResult(uid=998), "n2": CheckResult(uid=998)}))
+    []
+    """
+    yield from (result.problem for result in results.values() if result.problem)
+    uids = {name: result.uid for name, result in results.items() if result.uid is not None}
+    if len(set(uids.values())) > 1:
+        users = ", ".join(f"{name} runs as UID {uid}" for name, uid in sorted(uids.items()))
+        yield f"{users}, so a new leader cannot read the files in a shared directory; {SAME_UID}"
+
+
+async def _check_here(node: NodeContext, location: StorageLocation) -> CheckResult:
+    resolver = LocationResolver(node.id, node.egress, node.config.cluster.backup_folders)
+    try:
+        async with asyncio.timeout(TIMEOUT_S):
+            resolved = await resolver.find(Placed.model_construct(place=location.path))
+            problem = await asyncio.to_thread(access_problem, resolved.path)
+    except ChronosError as error:
+        return CheckResult(str(error))
+    except OSError as error:  # including a timeout
+        problem = f"{str(error) or 'it does not respond'}; check its mount"
+    if problem:
+        return CheckResult(f"{node.id} cannot use {location.path}: {problem}")
+    return CheckResult(uid=os.geteuid())
+
+
+async def _check_on_peer(
+    node: NodeContext, name: str, url: str, location: StorageLocation
+) -> CheckResult:
+    try:
+        result = await call_node(url, node.peer_tokens, "POST", PATH, {"path": location.path})
+    except httpx.HTTPError:
+        return CheckResult(f"{name} did not check the place; save the backup again when it is up")
+    return msgspec.convert(result, CheckResult)
+
+
+@router.post("/backup-location")
+async def check_location(request: Request) -> Response:
+    """Check whether this node could keep a backup in a directory."""
+    location = await read_message(request, StorageLocation, "body", "send the directory's path")
+    return answer(msgspec.to_builtins(await _check_here(node_of(request), location)))
