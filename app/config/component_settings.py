@@ -102,7 +102,7 @@ def command_settings(config: Config) -> CommandSettings:
     """Return which commands this node may run, and the files that sandboxes must hide."""
     private_paths = [
         config.cluster.data_dir,
-        config.file,
+        *config.files,
         *(file for section in config.sections.values() for file in section.secret_files()),
         *config.dispatcher.secrets.files,
     ]
@@ -110,7 +110,7 @@ def command_settings(config: Config) -> CommandSettings:
     return CommandSettings(
         modes=allowed.modes,
         users=allowed.users,
-        own=tuple(str(path.absolute()) for path in private_paths if path is not None),
+        own=tuple(str(path.absolute()) for path in private_paths),
         lock_file=lock_file_in(config.cluster.data_dir),
     )
 

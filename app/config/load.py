@@ -142,6 +142,10 @@ __all__ = [
 ]
 
 FILE_BYTES_MAX: Final = 1 << 20
+INCLUDE: Final = "include"
+"""The key that names a second file, whose settings the first one overrides."""
+WORKER_SECTION: Final = "worker"
+"""The key under which a file that a node and a worker share has the worker's settings."""
 T = TypeVar("T")
 """Unused here, but kept because programs written for earlier releases may import it."""
 
@@ -183,6 +187,7 @@ def load_config(
     generated: Mapping[str, Any] | None = None,
     may_lack: Collection[str] = (),
     prepare: Callable[[Config], None] | None = None,
+    for_worker: bool = False,
 ) -> Config:
     """Load and validate a node's settings.
 
@@ -192,14 +197,16 @@ def load_config(
         generated: settings with dotted keys to use instead of those in the data directory.
         may_lack: the keys of required settings that the caller is about to generate.
         prepare: creates files that the settings name, before those files are checked.
+        for_worker: whether to read only the file's section `worker`, if it has one.
 
     Raises:
         InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
     """
     model = config_model()
-    written = _sections(model, read_yaml(path), str(path)) if path is not None else {}
-    document, problems = expand(written, os.environ)
-    problems += _stray_environment(model)
+    files = _read_files(path, for_worker=for_worker) if path is not None else []
+    expanded = [expand(_sections(model, written, str(file)), os.environ) for file, written in files]
+    documents = [document for document, _ in expanded]
+    problems = [problem for _, found in expanded for problem in found] + _stray_environment(model)
 
     class _Loaded(model):  # type: ignore[valid-type, misc]
         @classmethod
@@ -211,7 +218,7 @@ def load_config(
             dotenv_settings: PydanticBaseSettingsSource,
             file_secret_settings: PydanticBaseSettingsSource,
         ) -> tuple[PydanticBaseSettingsSource, ...]:
-            sources = [init_settings(), _EnvironmentSource(settings_cls)(), document]
+            sources = [init_settings(), _EnvironmentSource(settings_cls)(), *documents]
             # Rename before merging, so that a source overrides the next under either name.
             return tuple(
                 InitSettingsSource(settings_cls, _with_current_names(model, source))
@@ -227,7 +234,7 @@ def load_config(
     except SettingsError as error:
         problems.append(Problem("environment", str(error), "see docs/reference/configuration.md"))
     else:
-        config = with_default_auth(config).read_from(path, flags)
+        config = with_default_auth(config).read_from(path, flags, *(file for file, _ in files[1:]))
         completed = {
             name: section.with_environment(os.environ) for name, section in config.sections.items()
         }
@@ -241,6 +248,48 @@ def load_config(
         ]
     InvalidDocument.raise_if_any(problems)
     return config
+
+
+def _read_files(path: Path, *, for_worker: bool) -> list[tuple[Path, dict[str, Any]]]:
+    """Return the settings of a file, followed by those of the file that it includes."""
+    document = read_yaml(path)
+    if for_worker and WORKER_SECTION in document:
+        document = _worker_section(document)
+        document.pop("data_dir", None)
+    files = [(path, document)]
+    if (name := document.pop(INCLUDE, None)) is not None:
+        included = path.parent / _path_setting(INCLUDE, name)
+        files.append((included, read_yaml(included)))
+        if INCLUDE in files[-1][1]:
+            reason, hint = "is included, and so cannot include a file", "merge the two files"
+            raise InvalidDocument([Problem(str(included), reason, hint)])
+    for _, settings in files:
+        settings.pop(WORKER_SECTION, None)
+    return files
+
+
+def worker_data_dir(path: Path | None) -> Path | None:
+    """Return the setting `worker.data_dir` of a configuration file, if it has one."""
+    if not (path and os.path.isfile(path)):  # a pipe can be read only once
+        return None
+    name = _worker_section(read_yaml(path)).get("data_dir")
+    return None if name is None else _path_setting("worker.data_dir", name)
+
+
+def _worker_section(document: Mapping[str, Any]) -> dict[str, Any]:
+    section = document.get(WORKER_SECTION) or {}
+    if not isinstance(section, dict):
+        hint = "write worker: {data_dir: PATH}"
+        raise InvalidDocument([Problem(WORKER_SECTION, "is not a section", hint)])
+    return section
+
+
+def _path_setting(key: str, value: Any) -> Path:
+    if not isinstance(value, str):
+        raise InvalidDocument([Problem(key, "is not a path", "write one path as text")])
+    text, problems = expand(value, os.environ, key)
+    InvalidDocument.raise_if_any(problems)
+    return Path(text)
 
 
 def parse_sections(settings: Mapping[str, Any]) -> Iterator[tuple[str, Section]]:

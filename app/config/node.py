@@ -53,6 +53,7 @@ class Config(BaseSettings):
     auth: AuthSettings = AuthSettings()
     notifications: NotificationSettings = NotificationSettings()
     _file: Path | None = PrivateAttr(None)
+    _included: Path | None = PrivateAttr(None)
     _flags: Mapping[str, Any] | None = PrivateAttr(None)
 
     @property
@@ -66,6 +67,11 @@ class Config(BaseSettings):
         return self._file
 
     @property
+    def files(self) -> list[Path]:
+        """The configuration file and the file that it includes, if any."""
+        return [file for file in (self._file, self._included) if file]
+
+    @property
     def sections(self) -> dict[str, Section]:
         return {name: value for name, value in self if isinstance(value, Section)}
 
@@ -76,8 +82,13 @@ class Config(BaseSettings):
                 return value
         raise LookupError(f"no feature declares the settings {model.__name__}")
 
-    def read_from(self, file: Path | None, flags: Mapping[str, Any] | None = None) -> Config:
+    def read_from(
+        self,
+        file: Path | None,
+        flags: Mapping[str, Any] | None = None,
+        included: Path | None = None,
+    ) -> Config:
         """Return a copy of the settings that records where they were read from."""
         config = self.model_copy()
-        config._file, config._flags = file, flags
+        config._file, config._flags, config._included = file, flags, included
         return config

@@ -20,38 +20,31 @@ def postrotate_commands():
     return re.findall(r"postrotate\s+(.*)", (ROOT / "docs/monitoring/logging.md").read_text())
 
 
-@pytest.mark.parametrize("unit", ["chronos.service", "chronos-worker.service"])
-def test_a_stop_signals_only_the_main_process(unit):
-    assert directives(unit).get("KillMode") == "mixed"
+@pytest.mark.parametrize(
+    ("unit", "command", "kill_mode"),
+    [("chronos", "serve", "mixed"), ("chronos-worker", "worker", "process")],
+)
+def test_a_unit_has_no_options_and_a_stop_signals_only_the_main_process(unit, command, kill_mode):
+    found = directives(f"{unit}.service")
+    assert found["ExecStart"].split()[1:] == [command, "--config", "/etc/chronos/chronos.yaml"]
+    assert found["KillMode"] == kill_mode
 
 
-SETUP = "/var/lib/chronos/setup/settings.json"
-CONFIG = "/etc/chronos/chronos.yaml"
-WORKER = "/var/lib/chronos-worker"
+def test_the_worker_stops_before_the_node():
+    assert "chronos.service" in directives("chronos-worker.service")["After"].split()
 
 
 @pytest.mark.parametrize(
-    ("unit", "files", "command"),
-    [
-        ("chronos", [CONFIG], f"serve --config {CONFIG}"),
-        ("chronos", [SETUP], "serve --data-dir /var/lib/chronos"),
-        ("chronos", [SETUP, CONFIG], f"serve --data-dir /var/lib/chronos --config {CONFIG}"),
-        ("chronos-worker", [], f"worker --data-dir {WORKER} --commands host"),
-        ("chronos-worker", [f"{WORKER}/setup/worker.json"], f"worker --data-dir {WORKER}"),
-        ("chronos-console", ["/var/lib/chronos/lock"], "console --url http://node:8080"),
-        ("chronos-console", [], ""),
-    ],
+    ("address", "command"), [("node:8080", "console --url http://node:8080"), ("", "")]
 )
-def test_a_unit_uses_the_settings_that_exist(tmp_path, unit, files, command):
-    for file in files:
-        path = tmp_path / file.lstrip("/")
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text("node:8080")
-    script = directives(f"{unit}.service")["ExecStart"].replace("$$", "$")
+def test_the_console_waits_for_the_address_of_the_node(tmp_path, address, command):
+    if address:
+        (tmp_path / "lock").write_text(address)
+    script = directives("chronos-console.service")["ExecStart"].replace("$$", "$")
     script = script.replace("/opt/chronos/bin/chronos", "echo")
-    script = re.sub("/var/lib|/etc", rf"{tmp_path}\g<0>", script)
+    script = script.replace("/var/lib/chronos", str(tmp_path))
     done = subprocess.run(["/bin/sh", "-c", script], env={}, capture_output=True, check=False)
-    assert done.stdout.decode().replace(str(tmp_path), "").strip() == command
+    assert done.stdout.decode().strip() == command
 
 
 def test_the_node_may_write_to_the_paths_in_the_manual():

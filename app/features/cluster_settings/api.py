@@ -127,7 +127,7 @@ async def rotate_cluster_secret(request: Request) -> Reply[RaftSecretRotation]:
 def _check_setting(key: str, value: Any) -> None:
     if key not in (keys := cluster_wide_keys()):
         guess = "".join(f"did you mean {near}? " for near in get_close_matches(key, keys, 1, 0.85))
-        hint = f"{guess}set addresses, logging, other paths, commands, auth.type and features on each node"
+        hint = f"{guess}set addresses, most paths, commands, auth.type and features on each node"
         raise invalid(key, "is not a cluster-wide setting", hint)
     if value == HIDDEN:
         raise invalid(key, "is redacted", "provide the actual value")

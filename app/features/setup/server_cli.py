@@ -10,16 +10,15 @@ import typer
 
 from app.cli.serve import ConfigFile, DataDir, Http, NodeId, Raft, report_errors, serve
 from app.config.generated import CA_KEY
-from app.config.load import Config
+from app.config.load import Config, worker_data_dir
 from app.features.setup.protocol import SetupError, Token
-from app.features.setup.systemd import require_systemd, system_path
+from app.features.setup.systemd import require_systemd
 from app.features.workers.agent_cli import DATA, Commands, Labels, Users, worker
 from app.node.terminal_libraries import skip_terminal_libraries
 
 if TYPE_CHECKING:
     from app.features.setup.node_setup import NodeOptions
 
-WORKER_SERVICE_DATA = "var/lib/chronos-worker"
 Host = Annotated[
     str | None,
     typer.Option(
@@ -157,14 +156,14 @@ def join(
             else:
                 _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
             return
-        from app.features.setup.worker_setup import WorkerSetup, join_worker
+        from app.features.setup.worker_setup import WorkerSetup, join_worker, service_data_dir
 
         if voter or awaits_third or address or http or raft:
             raise SetupError(
                 "--voter, --wait-for-third, --address, --http and --raft need a node token, not a "
                 "worker token"
             )
-        data_dir = data_dir or (system_path(WORKER_SERVICE_DATA) if service else DATA)
+        data_dir = data_dir or (service_data_dir() if service else worker_data_dir(config) or DATA)
         setup = WorkerSetup(data_dir.absolute(), config, name, labels, commands, users)
         if service:
             setup.install(parsed, replace=replace)
@@ -201,9 +200,9 @@ def _install_node(
     **worker_flags: Any,
 ) -> None:
     from app.features.setup.node_service import install_node
-    from app.features.setup.worker_setup import WorkerSetup
+    from app.features.setup.worker_setup import WorkerSetup, service_data_dir
 
-    setup = WorkerSetup(system_path(WORKER_SERVICE_DATA), **worker_flags) if with_worker else None
+    setup = WorkerSetup(service_data_dir(), **worker_flags) if with_worker else None
     install_node(options, token, setup, replace=replace)
 
 

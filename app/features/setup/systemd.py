@@ -1,4 +1,8 @@
-"""Installs a node or a worker as a systemd service, from the units in `data/deploy/systemd`."""
+"""Installs a node or a worker as a systemd service.
+
+The units in `data/deploy/systemd` are copied unchanged. A drop-in has what only systemd can apply:
+another user, installation or sandbox.
+"""
 
 from __future__ import annotations
 
@@ -15,16 +19,19 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from app.config.generated import FOLDER, read_generated, write_generated
 from app.features.setup.protocol import SetupError
+from app.features.setup.service_config import (
+    SHARED_FILE,
+    ServiceConfig,
+    system_path,
+    write_public_file,
+)
 
 SOURCE: Final = Path(__file__).parents[3]
 PROGRAM: Final = (sys.executable, "-m", "chronos_cron")
 START_TIMEOUT_S: Final = 120
-
-
-def system_path(path: str) -> Path:
-    """Return a path below `/`, or below the directory that a test puts in its place."""
-    return Path(os.environ.get("CHRONOS_SERVICE_ROOT", "/"), path)
+OPTIONS: Final = f"{FOLDER}/service-options.json"
 
 
 def require_systemd() -> None:
@@ -43,24 +50,25 @@ def require_systemd() -> None:
 class SystemService:
     """The service `chronos` or `chronos-worker`, which by default runs as the user of that name.
 
-    `options` are recorded in the unit, to detect whether a repeated command changes anything.
+    Args:
+        config: a further configuration file, which the service's own file includes.
+        options: are recorded, to detect whether a repeated command changes anything.
     """
 
     def __init__(
         self, name: str, data_dir: Path, config: Path | None, options: object, user: str = ""
     ):
         self.name, self.data_dir = name, data_dir
+        self._is_node = name == "chronos"
+        self.config = ServiceConfig.of_node() if self._is_node else ServiceConfig.of_worker()
+        self._included = config.absolute() if config else None
+        self._options = {"options": repr(options)}
         self._user = user or os.environ.get("CHRONOS_SERVICE_USER", name)
-        self._file = system_path(f"etc/systemd/system/{name}.service")
-        words = [*PROGRAM, "serve" if name == "chronos" else "worker", "--data-dir", data_dir]
-        words += ["--config", config.absolute()] if config else []
-        command = " ".join(map(_quoted, words)).replace("$", "$$")
-        self._unit = f"# Generated for {options!r}.\n{self._render(command)}"
-        if self._file.exists() and f"={command}\n" not in self._file.read_text("utf-8"):
-            raise SetupError(
-                f"{self._file} starts another installation, data directory or configuration; "
-                "repeat its --data-dir and --config, or stop that service and delete the file"
-            )
+        self._unit = (SOURCE / f"data/deploy/systemd/{name}.service").read_text("utf-8")
+        self._unit_file = system_path(f"etc/systemd/system/{name}.service")
+        self._drop_in_file = system_path(f"etc/systemd/system/{name}.service.d/00-machine.conf")
+        self._check_installed_unit()
+        self.config.missing(self._settings())  # refuses a contradiction
         names = {path.name for path in data_dir.glob("*")} - {"lost+found"}
         if names and names.isdisjoint({"raft", "setup", "ended.jsonl"}) and names != {"lock"}:
             raise SetupError(
@@ -68,24 +76,59 @@ class SystemService:
                 "directory with --data-dir"
             )
 
-    def _render(self, command: str) -> str:
-        text = (SOURCE / f"data/deploy/systemd/{self.name}.service").read_text("utf-8")
-        replaced = r"(?m)^(#|User=|Group=|Environment=|ExecStart=|StateDirectory).*\n"
-        text = re.sub(replaced, "", text.replace("\\\n", ""))
-        if re.search(r'"/(home|root)/', f'{command} "{SOURCE}/" "{sys.base_prefix}/"'):
-            text = text.replace("ProtectHome=yes", "ProtectHome=read-only")
-        if self.name == "chronos-worker":  # as under cron, daemons and other commands carry on
-            text = text.replace("KillMode=mixed", "KillMode=process\nOOMPolicy=continue")
-        folder = _quoted(self.data_dir)
-        return text.replace("ReadWritePaths=", f"ReadWritePaths={folder} ").replace(
-            "\n[Service]\n",
-            f"RequiresMountsFor={folder}\n\n[Service]\nUser={self._user}\nExecStart={command}\n",
-        )
+    def _check_installed_unit(self) -> None:
+        """Refuse to replace a unit that starts another node or worker."""
+        text = _read(self._unit_file)
+        # The units of release 0.1.4 have the options in their command.
+        data_dir = ["--data-dir", self.data_dir]
+        endings = [data_dir, [*data_dir, "--config", self._included]]
+        has_options = any(f" {_command_line(*ending)}\n" in text for ending in endings)
+        if text and not has_options and f" --config /{SHARED_FILE}\n" not in text:
+            raise SetupError(
+                f"{self._unit_file} starts another data directory or configuration; repeat its "
+                "--data-dir and --config, or stop that service and delete the file"
+            )
+
+    def _settings(self) -> dict[str, Path]:
+        """Return the settings that the configuration file needs for this service."""
+        if not self._is_node:
+            settings = {"worker.data_dir": self.data_dir, "worker.include": self._included}
+        elif self._included and self._included.resolve() == self.config.path.resolve():
+            settings = {"cluster.data_dir": self.data_dir}
+        else:
+            settings = {"cluster.data_dir": self.data_dir, "include": self._included}
+        return {key: path for key, path in settings.items() if path}
+
+    def _drop_in(self) -> str:
+        """Return how this machine differs from what the unit expects, or "" if it does not."""
+        unit, service = [], []
+        if self._user != self.name:
+            service.append(f"User={self._user}")
+        is_usual = Path(sys.executable).parent == Path("/opt/chronos/bin")
+        if not is_usual or self.config.path != Path("/", SHARED_FILE):
+            words = *PROGRAM, "serve" if self._is_node else "worker", "--config", self.config.path
+            service += ["ExecStart=", f"ExecStart={_command_line(*words)}"]
+        if self.data_dir != Path("/var/lib", self.name):
+            unit.append(f"RequiresMountsFor={_quoted(self.data_dir)}")
+            service.append("StateDirectory=")
+            if self._is_node:
+                service.append(f"ReadWritePaths={_quoted(self.data_dir)}")
+        included = self._included or self.config.get("include")
+        paths = sys.executable, sys.base_prefix, SOURCE, self.data_dir, included
+        if self._is_node and any(re.match(r"/(home|root)(/|$)", str(path)) for path in paths):
+            service.append("ProtectHome=read-only")
+        lines = ["# Generated by --service.", "[Unit]", *unit, "[Service]", *service, ""]
+        return "\n".join(lines) if service else ""
 
     def is_current(self) -> bool:
         """Return whether the service is enabled, and running with the requested options."""
-        is_same = self._file.exists() and self._file.read_text("utf-8") == self._unit
-        return is_same and self._is("active") and self._is("enabled")
+        return (
+            (_read(self._unit_file), _read(self._drop_in_file)) == (self._unit, self._drop_in())
+            and not self.config.missing(self._settings())
+            and read_generated(self.data_dir / OPTIONS) == self._options
+            and self._is("active")
+            and self._is("enabled")
+        )
 
     def _is(self, state: str) -> bool:
         return subprocess.call(["systemctl", f"is-{state}", "--quiet", self.name]) == 0  # noqa: S607
@@ -94,15 +137,17 @@ class SystemService:
     def reinstall(self) -> Iterator[None]:
         """Stop the service while the block prepares its directory, then install and start it.
 
-        If the block fails, a service that was running starts again with its former unit.
+        If the block fails, a service that was running starts again as it was configured.
         """
         self._prepare_user()
         if should_run := self._is("active"):
             _run("systemctl", "stop", self.name)
         owner = str(self.data_dir.stat().st_uid) if self.data_dir.exists() else ""
         try:
-            yield
-            self._file.write_text(self._unit, "utf-8")
+            with self.config.adding(self._settings()):
+                yield
+            self._write_unit()
+            write_generated(self.data_dir / OPTIONS, self._options)
             owner, should_run = f"{self._user}:", True
         finally:
             if owner:
@@ -110,6 +155,13 @@ class SystemService:
             if should_run:
                 _run("systemctl", "daemon-reload")
                 _run("systemctl", "enable", "--now", self.name)
+
+    def _write_unit(self) -> None:
+        write_public_file(self._unit_file, self._unit)
+        if drop_in := self._drop_in():
+            write_public_file(self._drop_in_file, drop_in)
+        else:
+            self._drop_in_file.unlink(missing_ok=True)
 
     def _prepare_user(self) -> None:
         """Create the service's user if necessary, and check that it can run Chronos."""
@@ -136,6 +188,14 @@ class SystemService:
                     f"journalctl -u {self.name}, and then repeat this command"
                 )
             time.sleep(0.5)
+
+
+def _read(file: Path) -> str:
+    return file.read_text("utf-8") if file.exists() else ""
+
+
+def _command_line(*words: object) -> str:
+    return " ".join(map(_quoted, words)).replace("$", "$$")
 
 
 def _quoted(word: object) -> str:

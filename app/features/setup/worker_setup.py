@@ -15,10 +15,11 @@ from app.client.connection import save_authority
 from app.config import generated
 from app.config.environment import machine_name
 from app.config.generated import COMMAND_MODES, nested, read_generated, write_generated
-from app.config.load import load_config
+from app.config.load import WORKER_SECTION, load_config, worker_data_dir
 from app.config.sections import CommandSettings
 from app.features.setup.client import own_authority, request_join
 from app.features.setup.protocol import SetupError, Token
+from app.features.setup.service_config import ServiceConfig, system_path
 from app.features.setup.systemd import SystemService
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent_cli import parse_labels
@@ -45,10 +46,14 @@ class WorkerSetup:
         parse_labels(self.labels or [])
         stored = {COMMAND_MODES: "host"} | read_generated(self.data_dir / generated.SETTINGS)
         flags = nested({COMMAND_MODES: self.commands, USERS: self.users})
-        return load_config(self.config, flags, generated=stored).dispatcher.commands
+        config = load_config(self.config, flags, generated=stored, for_worker=True)
+        return config.dispatcher.commands
 
     def _service(self) -> SystemService:
-        user = "root" if self.allowed_commands().users else ""
+        users, file = self.allowed_commands().users, ServiceConfig.of_worker()
+        if file.get(WORKER_SECTION):
+            users += dataclasses.replace(self, config=file.path).allowed_commands().users
+        user = "root" if users else ""
         return SystemService("chronos-worker", self.data_dir, self.config, self, user)
 
     def is_ready(self) -> bool:
@@ -62,7 +67,9 @@ class WorkerSetup:
         if not (self.is_ready() and stored.get("cluster_id") == token.cluster_id):
             name = self.name or stored.get("name") or node_name or machine_name()
             labels = [f"host={name}", *(self.labels or stored.get("labels") or ())]
-            options = dataclasses.replace(self, name=name, labels=list(dict.fromkeys(labels)))
+            options = dataclasses.replace(
+                self, config=service.config.path, name=name, labels=list(dict.fromkeys(labels))
+            )
             with service.reinstall():
                 join_worker(options, token, replace=replace)
                 stored = read_generated(file)
@@ -77,6 +84,11 @@ class WorkerSetup:
             for url in stored["urls"] if authority.exists() else ():
                 save_authority(url, authority.read_text("utf-8"))
             save_default_url(",".join(stored["urls"]))
+
+
+def service_data_dir() -> Path:
+    """Return the data directory of the worker's service, unless a flag names one."""
+    return worker_data_dir(ServiceConfig.of_worker().path) or system_path("var/lib/chronos-worker")
 
 
 def join_worker(options: WorkerSetup, token: Token, *, replace: bool) -> None:

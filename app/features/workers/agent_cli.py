@@ -10,7 +10,7 @@ import typer
 
 from app.config.environment import client_environment, machine_name
 from app.config.generated import WORKER, generated_settings, nested, read_generated
-from app.config.load import Config, load_config
+from app.config.load import Config, load_config, worker_data_dir
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 
@@ -111,7 +111,10 @@ def worker(
     """
     try:
         flags = nested({"dispatcher.commands.modes": commands, "dispatcher.commands.users": users})
-        allowed = load_config(config, flags, generated=generated_settings(data_dir))
+        if not _is_given(context, "data_dir"):
+            data_dir = worker_data_dir(config) or data_dir
+        stored = generated_settings(data_dir)
+        allowed = load_config(config, flags, generated=stored, for_worker=True)
         joined = read_generated(data_dir / WORKER)
         url, key = client_environment()
         worker_labels = parse_labels(labels or joined.get("labels") or [])
@@ -126,7 +129,6 @@ def worker(
     from app.node.logs import set_up_logging
 
     set_up_logging(allowed.logging, data_dir)
-    source = context.get_parameter_source("places")
     settings = WorkerOptions(
         name=name or joined.get("name") or machine_name(),
         labels=worker_labels or {"host": machine_name()},
@@ -134,7 +136,7 @@ def worker(
         discovers_nodes=discover_nodes or (bool(joined) and not node),
         api_key=joined.get("api_key") or key,
         slots=concurrency or places,
-        limits_all=bool(concurrency) or (source is not None and source.name != "DEFAULT"),
+        limits_all=bool(concurrency) or _is_given(context, "places"),
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
         config=allowed,
@@ -145,6 +147,11 @@ def worker(
         typer.echo(f"chronos: {error}", err=True)
         code = REFUSED
     raise typer.Exit(code)
+
+
+def _is_given(context: typer.Context, option: str) -> bool:
+    source = context.get_parameter_source(option)
+    return source is not None and source.name != "DEFAULT"
 
 
 def _require_command_mode(config: Config) -> None:

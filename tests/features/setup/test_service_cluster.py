@@ -96,3 +96,14 @@ def test_a_service_that_cannot_start_is_reported(new_host):
     result = host.run(f"echo {{}} > node.yaml; chmod 600 node.yaml; {init}")
     assert (result.returncode, "journalctl -u chronos" in result.stdout) == (1, True)
     assert "chronos join node." in host.output(f"chmod 644 node.yaml; {init}")
+
+
+def test_a_private_configuration_file_stays_hidden_from_the_worker(new_host):
+    host = new_host()
+    host.output("mkdir etc/chronos; cd etc/chronos; echo '# mine' > chronos.yaml")
+    host.output("chown bin etc/chronos/chronos.yaml; chmod 600 etc/chronos/chronos.yaml")
+    flags = "--worker --node-id db1 --config etc/chronos/chronos.yaml"
+    host.output(f"chronos init --service {addresses()} {flags}")
+    text = (host.root / "etc/chronos/chronos.yaml").read_text()
+    assert text == f'# mine\ncluster:\n  data_dir: "{host.root}/var/lib/chronos"\n'
+    assert "worker.yaml" in host.output(f"cat {host.units}/chronos-worker.service.d/*")

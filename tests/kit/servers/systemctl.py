@@ -75,7 +75,8 @@ class Host:
             self.output(f"systemctl start {file.stem}")
 
     def _start(self, name):
-        unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (self.units / f"{name}.service").read_text()))
+        files = self.units / f"{name}.service", *self.units.glob(f"{name}.service.d/*.conf")
+        unit = dict(re.findall(r"(?m)^(\w+)=(.*)", "".join(map(Path.read_text, files))))
         account = {}
         if "User" in unit:
             account = {"user": unit["User"], "group": pwd.getpwnam(unit["User"]).pw_gid}

@@ -130,7 +130,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
 def _command_settings(options: WorkerOptions) -> CommandSettings:
     """Return which commands this machine may run, and the paths to hide from sandboxes."""
     commands, config = options.config.dispatcher.commands, options.config
-    private_paths = [options.data_dir, *filter(None, [config.file])]
+    private_paths = [options.data_dir, *config.files]
     return CommandSettings(
         modes=commands.modes,
         users=commands.users,
