@@ -13,7 +13,7 @@ from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.resource_form import ResourceForm
 
 FOLDER, BUCKET = "Folder", "S3 bucket"
-SETTING: Final = "cluster:\n  backup_folders: [/mnt/backups]"
+COMMAND: Final = "chronosctl cluster settings set cluster.backup_folders=/mnt/backups --restart"
 VARIABLE: Final = "export CHRONOS_CLUSTER__BACKUP_FOLDERS=/mnt/backups"
 
 
@@ -71,7 +71,7 @@ def _missing_setting() -> None:
         "This node is not allowed to write to any folder. Allow one, or choose **S3 bucket**.",
         icon=":material/folder_off:",
     )
-    st.markdown("Add the folder to the configuration file of every node, and restart the nodes:")
-    st.code(SETTING, "yaml")
-    st.markdown("Without a configuration file, set this variable before you start Chronos:")
+    st.markdown("This command allows a folder on all nodes, and restarts them in turn:")
+    st.code(COMMAND, language=None, wrap_lines=True)
+    st.markdown("If the console runs its own node, set this variable before you start it instead:")
     st.code(VARIABLE, language=None, wrap_lines=True)

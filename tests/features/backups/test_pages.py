@@ -16,7 +16,7 @@ def test_the_form_offers_an_allowed_folder_or_names_the_setting(
     pages: Pages, served: ServedNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     at = press(pages.open("backups.backups"), "New backup")
-    assert "backup_folders: [/mnt/backups]" in unescaped_texts(at)
+    assert "cluster.backup_folders=/mnt/backups" in unescaped_texts(at)
     assert "Create" not in buttons(at)
 
     settings = vars(served.door.context.config.cluster)
