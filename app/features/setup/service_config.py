@@ -96,25 +96,23 @@ class ServiceConfig:
         """Return the text with one more setting, whose value is given as JSON."""
         import yaml  # slow to import, and `chronos join` needs it only for a service
 
-        mapping, (section, _, name) = yaml.compose(text), key.rpartition(".")
-        sections = {child.value: node for child, node in mapping.value} if mapping else {}
-        if name in sections and not section:
-            mapping = sections[name]
-        elif section in sections:
-            mapping, section = sections[section], ""
-        if mapping and not isinstance(mapping, yaml.MappingNode):
+        section, _, name = key.rpartition(".")
+        root = parent = yaml.compose(text)
+        for child_key, child in root.value if root else ():
+            if child_key.value == (section or name):
+                parent, section = child, ""
+        if parent and not isinstance(parent, yaml.MappingNode):
             raise SetupError(f"{key} cannot be added to {self.path}; set it there to {value}")
-        if mapping and mapping.flow_style:
+        if isinstance(parent, yaml.MappingNode) and parent.flow_style:
             entry = f'"{section}": {{"{name}": {value}}}' if section else f'"{name}": {value}'
-            start = text.index("{", mapping.start_mark.index) + 1
-            return f"{text[:start]}{entry}{', ' if mapping.value else ''}{text[start:]}"
-        if mapping in sections.values():
-            first = mapping.value[0][0].start_mark
-            return (
-                f"{text[: first.index]}{name}: {value}\n{' ' * first.column}{text[first.index :]}"
-            )
+            start = text.index("{", parent.start_mark.index) + 1
+            return text[:start] + entry + (", " if parent.value else "") + text[start:]
+        if parent and parent is not root:
+            first_key = parent.value[0][0].start_mark
+            entry = f"{name}: {value}\n" + " " * first_key.column
+            return f"{text[: first_key.index]}{entry}{text[first_key.index :]}"
         entry = f"{section}:\n  {name}: {value}" if section else f"{name}: {value}"
-        return f"{text.removesuffix(os.linesep)}\n{entry}\n"
+        return text.removesuffix("\n") + f"\n{entry}\n"
 
 
 def write_public_file(path: Path, text: str) -> None:
