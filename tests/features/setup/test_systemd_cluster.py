@@ -1,0 +1,182 @@
+"""The services under a real systemd: installation, reboots, settings, backups and upgrades."""
+
+import json
+import re
+
+import pytest
+
+from engine.core.version import VERSION
+from tests.kit.cluster import ROOT, wait_for
+from tests.kit.installation import uv
+from tests.kit.releases import check_out
+from tests.kit.servers import systemd
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
+
+UNITS = ("chronos.service", "chronos-worker.service")
+CONFIG = "/etc/chronos/chronos.yaml"
+FLAGS = "--service --worker --users '*'"
+BACKUP = json.dumps({"kind": "backup", "name": "night", "place": "/mnt/backups/chronos"})
+PREVIEW = "chronosctl apply --dry-run -f -"
+PERMIT_BACKUPS = "chronosctl cluster settings set cluster.backup_folders=/mnt/backups --restart"
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    """The folders that all machines share, by their path on a machine."""
+    systemd.require_containers()
+    folders = {
+        path: tmp_path_factory.mktemp("shared") for path in (systemd.LIBRARIES, systemd.WHEELS)
+    }
+    for folder in folders.values():
+        folder.chmod(0o755)
+    systemd.install_libraries(folders[systemd.LIBRARIES])
+    return folders
+
+
+def build_wheel(shared, source, version):
+    uv("build", "--wheel", "--out-dir", shared[systemd.WHEELS], source)
+    return next(shared[systemd.WHEELS].glob(f"*-{version}-*.whl"))
+
+
+@pytest.fixture(scope="module")
+def wheel(shared):
+    return build_wheel(shared, ROOT, VERSION)
+
+
+def log_in(machine):
+    machine.output("chronosctl login --user admin < /var/lib/chronos/admin-password")
+
+
+def run_command(machine, worker, script, flags="--wait 60s", **fields):
+    """Start a command on a worker, and return its log."""
+    command = {"run": script, "labels": {"host": worker}, **fields}
+    job = {
+        "name": "try",
+        "schedule": "@yearly",
+        "dispatch": {"type": "command", "command": command},
+    }
+    machine.output("chronosctl apply -f -", json.dumps(job))
+    machine.output(f"chronosctl job run try {flags}")
+    return machine.run("chronosctl run logs try 2>/dev/null").stdout.strip()
+
+
+def wait_until_healthy(machine):
+    """Wait until the machine's node serves requests, or asks for a login."""
+    script = "chronosctl job list 2>&1 || true"
+    wait_for(lambda: not re.search("no node answers|NO_LEADER|NOT_READY", machine.output(script)))
+
+
+def has_shipped_units(machine):
+    folders = machine.root / "etc/systemd/system", ROOT / "data/deploy/systemd"
+    return all(len({(folder / unit).read_text() for folder in folders}) == 1 for unit in UNITS)
+
+
+def main_pids(machine):
+    return machine.output(f"systemctl show --property MainPID {' '.join(UNITS)}")
+
+
+def wait_for_backup(machine):
+    def is_verified():
+        status = machine.output("chronosctl cluster backup status -o json")
+        assert "failing" not in status, status
+        return re.search(r'"checked_at": "', status)
+
+    wait_for(is_verified)
+
+
+def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
+    with systemd.machines(tmp_path, shared) as boot:
+        server = boot("db1")
+        server.install(wheel)
+        server.output(f"chronos init {FLAGS}")
+        assert has_shipped_units(server)
+        assert not (server.root / "etc/systemd/system/chronos.service.d").exists()
+        before = main_pids(server)
+        server.output(f"chronos init {FLAGS}")
+        assert main_pids(server) == before
+        log_in(server)
+        assert run_command(server, "db1", "id -un", user="daemon") == "daemon"
+
+        run_command(server, "db1", "touch /srv/started; sleep 5", flags="")
+        wait_for((server.root / "srv/started").exists)
+        server.reboot()
+        shutdown = server.output("journalctl --boot=-1 --output=cat _PID=1")
+        assert shutdown.index("Stopped chronos-worker") < shutdown.index("Stopping chronos.service")
+        assert "Failed with result" not in shutdown
+        wait_until_healthy(server)
+        assert server.output("chronosctl run list").count("success") == 2
+        assert run_command(server, "db1", "echo back") == "back"
+
+        # The directory is newer than the node's sandbox.
+        server.output("install -d -o chronos /mnt/backups")
+        assert "db1 may not write to" in server.run(PREVIEW, BACKUP).stdout
+        server.output(PERMIT_BACKUPS)
+        assert "warning" not in server.output("chronosctl apply -f -", BACKUP)
+        wait_for_backup(server)
+
+
+def test_units_that_are_copied_by_hand_read_the_same_file(shared, wheel, tmp_path):
+    settings = {
+        "cluster": {"data_dir": "/var/lib/chronos"},
+        "worker": {
+            "data_dir": "/var/lib/chronos-worker",
+            "dispatcher": {"commands": {"modes": ["host"]}},
+        },
+    }
+    with systemd.machines(tmp_path, shared) as boot:
+        server = boot("db1")
+        server.install(wheel)
+        server.output(f"mkdir /etc/chronos; cat > {CONFIG}", json.dumps(settings))
+        for unit in UNITS:
+            text = (ROOT / "data/deploy/systemd" / unit).read_text()
+            server.output(f"cat > /etc/systemd/system/{unit}", text)
+            server.output(f"useradd --system {unit.removesuffix('.service')}")
+            server.output(f"systemctl enable --now {unit}")
+        wait_until_healthy(server)
+        assert run_command(server, "db1", "id -un") == "chronos-worker"
+
+
+def upgrade_commands(wheel):
+    page = (ROOT / "docs/operations/upgrades.md").read_text()
+    section = page.split("\n## Upgrade a machine with systemd\n")[1]
+    script = re.search(r"```bash\n(.*?)```", section, re.DOTALL)[1]
+    return script.replace("/path/to/the/checkout[all]", f"{systemd.WHEELS}/{wheel.name}[node]")
+
+
+def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tmp_path):
+    former = build_wheel(shared, check_out("0.1.4", tmp_path / "release"), "0.1.4")
+    backups = tmp_path / "backups"
+    backups.mkdir()
+    backups.chmod(0o777)
+    with systemd.machines(tmp_path, shared | {"/mnt/backups": backups}) as boot:
+        first, second, third = servers = [boot(f"web{number}") for number in (1, 2, 3)]
+        third.output("useradd --system --uid 700 chronos")
+        second.output("echo 'logging: {level: warning}' > /srv/node.yaml")
+        command, commands = "chronos init", {}
+        for number, server in enumerate(servers, 1):
+            server.install(former)
+            config = "--config /srv/node.yaml" if server is second else ""
+            commands[server] = f"{command} {FLAGS} --address 127.0.0.{number} {config}"
+            output = server.output(commands[server])
+            if server is first:
+                command = re.search(r"chronos join node\.\S+", output)[0]
+        log_in(first)
+
+        for server in reversed(servers):
+            server.output(upgrade_commands(wheel))
+            assert VERSION in server.output("chronos --version")
+            wait_until_healthy(server)
+            assert run_command(first, server.name, "echo upgraded") == "upgraded"
+
+        # The units of 0.1.4 keep working, until the repeated command replaces them.
+        assert "all nodes were restarted" in first.output(PERMIT_BACKUPS)
+        assert "web3 runs as UID 700" in first.run(PREVIEW, BACKUP).stdout
+        assert "repeat its --data-dir" in first.run(f"{commands[first]} --data-dir /srv/a").stdout
+        for server in servers:
+            assert not has_shipped_units(server)
+            server.output(commands[server])
+            assert has_shipped_units(server)
+            assert run_command(first, server.name, "id -un", user="daemon") == "daemon"
+        assert "level: warning" in second.output(f"chronos check-config --config {CONFIG}")
+        assert "all nodes were restarted" in first.output("chronosctl cluster restart")
