@@ -13,7 +13,7 @@ from tests.kit.cluster import HTTP, Cluster, wait_for
 from tests.kit.disks import fill, small_disk
 from tests.kit.workers import WorkerProcess
 
-pytestmark = [pytest.mark.cluster, pytest.mark.external]
+pytestmark = [pytest.mark.cluster, pytest.mark.external, pytest.mark.timeout(2400)]
 
 MEGABYTES, INODES = 100, 400
 LOG_BYTES = 2_000_000
