@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+import os
 from datetime import UTC, datetime
 from io import FileIO
 from pathlib import Path
@@ -28,6 +30,7 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
     def __init__(self) -> None:
         super().__init__()
         self._paths: dict[str, Path] = {}
+        self._inodes: dict[str, int] = {}
 
     def add(self, path: Path) -> str:
         """Make a file readable, and return its name, which includes that of its day's folder."""
@@ -39,9 +42,14 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         if mode != "rb":
             raise PermissionError("a query cannot write files")
         try:
-            return _SelfClosingFile(self._paths[path])
+            file = _SelfClosingFile(self._paths[path])
         except OSError as error:  # its message has the real path
             raise type(error)(error.errno, error.strerror, path) from None
+        inode = os.fstat(file.fileno()).st_ino
+        if self._inodes.setdefault(path, inode) != inode:
+            # It was rewritten since DuckDB read its layout. This has the query repeated.
+            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
+        return file
 
     def info(self, path: str, **_: Any) -> dict[str, Any]:
         with self.open(path) as file:
