@@ -20,7 +20,13 @@ PEOPLE: Final = frozenset({"by", "actor", "initiator", "owner", "approvers", "me
 PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
 """Free-text fields, in which an erased name is replaced wherever it is a whole word."""
 LOG_TEXT: Final = frozenset({"log", "cause_line", "warnings"})
-"""Fields with the output of commands. There, the name is also replaced in paths and addresses."""
+"""The fields of output in which erasures below log format level 7 replace the name everywhere."""
+OUTPUT: Final = frozenset(
+    {"response", "trace", "warnings", "output", "outputs", "upstream", "metric", "evidence"}
+)
+"""Fields with what runs wrote. A word there may mean anything, so only a `Redaction` changes it."""
+CAUSES: Final = frozenset({"error", "cause", "cause_line", "failure_cause"})
+"""Fields that hold either what a run wrote, or a sentence of Chronos that may name a person."""
 DEFINITIONS: Final = frozenset({"config", "body"})
 """Fields with documents that can be applied again.
 
@@ -52,7 +58,8 @@ NOT_ERASED: Final = (
     ),
     "unused disk space, including that inside the history file, until it is overwritten",
     "definitions of jobs and resources, such as names, descriptions, tags and requests",
-    ("inputs of runs, open drafts, request bins, and other mentions in responses and events"),
+    "logs, responses, causes and outputs of runs that were not chosen, are held or are unfinished",
+    "inputs of runs, open drafts, request bins, and other mentions in events",
     "refused calls of the last hour that other nodes had not recorded yet: erase again later",
     "messages that were already sent, and other regions or clusters: erase the person there too",
 )
@@ -75,11 +82,15 @@ class Eraser:
     '@per_1, not anna, key:ann, shop/ann or ann@example.com'
     >>> eraser.erase("user:ann in /home/ann, not anna", "log")
     'user:per_1 in /home/per_1, not anna'
+    >>> eraser = Eraser("ann", "per_1", spares_output=True)
+    >>> eraser.erase({"output": "ann", "error": "sort by ann", "cause": "cancelled by ann"})
+    {'output': 'ann', 'error': 'sort by ann', 'cause': 'cancelled by per_1'}
     """
 
-    def __init__(self, name: str, person: str):
+    def __init__(self, name: str, person: str, *, spares_output: bool = False):
         self.name = name
         self.person = person
+        self.spares_output = spares_output
         self.escaped = msgspec.json.encode(name)[1:-1]
         word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
         self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
@@ -88,6 +99,16 @@ class Eraser:
         self._phrase = re.compile(
             rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"
         )
+        self._cause_phrase = re.compile(
+            rf"\b((?:cancelled|paused|disabled|deleted) by |its owner ){word}"
+            rf"|(?<!\S){word}(?= did not approve)"
+        )
+
+    def find_in_output(self, text: str) -> list[tuple[int, int]]:
+        """Return the spans of the name as a word, also inside paths and addresses."""
+        if self.name not in text:
+            return []
+        return [(match.end(1), match.end()) for match in self._log_word.finditer(text)]
 
     def is_mentioned(self, text: str) -> bool:
         """Return whether the person's name appears as a whole word in a text."""
@@ -96,6 +117,8 @@ class Eraser:
     def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
         """Return a copy of a value with the name erased, or the same object if nothing changes."""
         result: Any = value
+        if self.spares_output and field in OUTPUT:
+            return value
         if field in PRESERVED_FIELDS or isinstance(
             value, Enum | int | float | msgspec.UnsetType | None
         ):
@@ -113,6 +136,8 @@ class Eraser:
             return self.person if text == self.name else text
         if is_definition:
             return text
+        if self.spares_output and field in CAUSES:
+            return self._cause_phrase.sub(lambda match: (match[1] or "") + self.person, text)
         if field in LOG_TEXT:
             return self._log_word.sub(lambda match: match[1] + self.person, text)
         return (self._word if field in PROSE else self._phrase).sub(self.person, text)

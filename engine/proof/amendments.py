@@ -23,12 +23,14 @@ class Erasure(Value, frozen=True, kw_only=True):
     """The detail of a personal data erasure's audit record: the pseudonym `value`, and its scope.
 
     The erasure removes the actor and address from all earlier records of `people`, and the contents
-    from `records`. Erasures below log format level 4 list neither.
+    from `records`. Erasures below log format level 4 list neither. From level 7 on, one
+    `spares_output` of runs.
     """
 
     value: str
     people: frozenset[str] | None = None
     records: frozenset[str] = frozenset()
+    spares_output: bool = False
 
 
 class Blank(Value, frozen=True, array_like=True):

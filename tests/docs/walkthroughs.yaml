@@ -214,6 +214,9 @@ security/data-erasure:
     printf 'kind: user\nname: %s\nroles: [admin]\n---\n' ann bob | apply
   before: {access audit erase: chronosctl delete user ann}
   stdin: {access audit erase: y}
+security/redaction:
+  setup: job shop/export
+  stdin: {access audit redact: leaked-password}
 security/legal-holds:
   settings: {auth: {type: api_key}}
   setup: |

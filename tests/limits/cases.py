@@ -432,6 +432,9 @@ CASES = {
         lambda node: node.new_job(), "comments", lambda job: {"about": f"job/{job}", "text": "x"}
     ),
     "AUDIT_REASON": post("audit/resolve", lambda n: {"reason": "x" * n}, by="root"),
+    "REDACTED_TEXT": post(
+        "audit/redact", lambda n: {"text": "x" * n, "namespaces": ["*"]}, by="root"
+    ),
     "KEY_OVERLAP": key_overlap,
     "JOIN_TOKEN": post(
         "cluster/tokens", lambda n: {"role": "worker", "ttl": duration(n)}, by="root"
@@ -561,6 +564,7 @@ OUTPUT_FILE_TEST = (
 OTHER_TESTS = {
     "REPAIR_WORK": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "REPAIR_HISTORY": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
+    "REDACTED_RUNS": ("features/audit/test_redaction_api.py", "test_too_many_runs_are_refused"),
     "OUTPUT_FILE": OUTPUT_FILE_TEST,
     "REPORTED_VALUES": OUTPUT_FILE_TEST,
     "CSV_COLUMNS": ("limits/test_without_node.py", "test_the_columns_of_a_csv_file"),

@@ -1,8 +1,9 @@
-"""The tamper-evident audit log, erasure of personal data, and legal holds."""
+"""The tamper-evident audit log, erasure of personal data, redaction of runs, and legal holds."""
 
 from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
+    requires=("logs",),
     routes=(Routes("api:router", under=("/api/v1/audit",)),),
     commands=(
         Command("access audit", "cli:app", aliases=("audit",)),

@@ -1,4 +1,4 @@
-"""Audit log routes: search, export, Merkle proofs and erasure of personal data."""
+"""Audit log routes: search, export, Merkle proofs, erasure and redaction."""
 
 from __future__ import annotations
 
@@ -37,8 +37,10 @@ from app.features.audit.schemas import (
     ErasePerson,
     InclusionProof,
     PersonErased,
+    RedactText,
     ResolveAuditAlarm,
     SignedHead,
+    TextRedacted,
 )
 from app.features.audit.wiring import audit_tree, audit_verifier, legal_holds
 from engine.core import limits
@@ -355,17 +357,44 @@ async def prove_consistency(
 
 
 @router.post(
+    "/redact",
+    responses=errors(400, 403, 404, 409, 503),
+    openapi_extra=json_body(RedactText),
+)
+@needs("admin:users")
+async def redact_text(request: Request) -> Reply[TextRedacted]:
+    """Replace a text with *** in the logs and other output of chosen runs, except held ones."""
+    from app.features.audit.redaction_writes import NOT_REDACTED, RedactionRequest  # rarely used
+    from engine.dispatch.secrets.secret_matcher import SECRET_MIN  # rarely used
+
+    body = await read_model(request, RedactText)
+    limits.REDACTED_TEXT.check(len(body.text), "text")
+    if len(body.text.strip()) < SECRET_MIN:
+        raise invalid("text", "is too short", f"give at least {SECRET_MIN} characters")
+    redaction = RedactionRequest(node_services(request), actor_of(request), body.text)
+    output = await redaction.preview(body)
+    if not body.dry_run:
+        await redaction.carry_out()
+    return answer({"output": output, "remains": list(NOT_REDACTED)})
+
+
+@router.post(
     "/erase",
-    responses=errors(400, 403, 409, 503),
+    responses=errors(400, 403, 404, 409, 503),
     openapi_extra=json_body(ErasePerson),
 )
 @needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
-    """Erase a former user's name and addresses, and those of their API keys, from the audit."""
+    """Erase a former user's name and addresses, and those of their API keys, from the audit.
+
+    The name is replaced in logs and other output only for the chosen runs, except held ones.
+    """
+    from app.features.audit.redaction_writes import RedactionRequest  # rarely used
     from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import NOT_ERASED  # rarely used
 
-    name = (await read_model(request, ErasePerson)).person
+    body = await read_model(request, ErasePerson)
+    name = body.person
     if not 1 <= len(name) <= 320:
         raise invalid(
             "person", "is not a valid name", "use the name as it appears in the audit log"
@@ -387,17 +416,22 @@ async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
         _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(KEY_NAME_PREFIX)}")
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
     matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
-    person = await _erase(services, name, actor, key)
-    for key_name in deleted_keys:  # keys that still exist have a new owner
-        await _erase(
-            services, key_name, actor, sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
-        )
+    redaction, output, person = RedactionRequest(services, actor, name), None, commands.PSEUDONYM
+    if body.runs or body.jobs or body.namespaces or body.since or body.until:
+        output = await redaction.preview(body, person)
+    if not body.dry_run:
+        person = await _erase(services, name, actor, key)
+        for key_name in deleted_keys:  # keys that still exist have a new owner
+            part = sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
+            await _erase(services, key_name, actor, part)
+        await redaction.carry_out(person)
     return answer(
         {
             "person": person,
             "matched_records": matched,
             "matched_keys": deleted_keys,
             "remains": list(NOT_ERASED),
+            "output": output,
         }
     )
 

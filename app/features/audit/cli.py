@@ -16,6 +16,7 @@ from app.cli.session import connected, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
+from app.features.audit.erasure_cli import erase, redact
 from engine.core.english import abridged_list, counted
 from engine.core.files import open_atomically
 from engine.proof.check import Checker, VerifiedPrefix, check
@@ -311,32 +312,5 @@ def _lines(state: types.AuditState) -> Iterator[str]:
         yield f"{signed['size']:,} signed at {signed['signed_at']} by {signed['fingerprint']}"
 
 
-@app.command()
-def erase(
-    context: typer.Context,
-    person: Annotated[
-        str, typer.Argument(help="The person's name, as it appears in the audit log.")
-    ],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
-) -> None:
-    """Replace a person's name in the audit log with a pseudonym.
-
-    The output lists the locations where the name may remain.
-    """
-    if not yes:
-        typer.confirm(f"The actions of {person} will no longer be traceable. Erase?", abort=True)
-    with connected(context, patience_s=600) as client:
-        done = client.audit.erase_person({"person": person})
-    matched = done.get("matched_records")  # an earlier release does not report it
-    if matched == 0:
-        write(f"No audit record names {person}: check the spelling, or it was erased before.")
-        write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
-    else:
-        suffix = f" in {count_records(matched)} of the audit log" if matched else ""
-        write(f"{person} was replaced with {done['person']}{suffix}")
-    if keys := done.get("matched_keys"):
-        write(f"Also erased: {', '.join(keys)}")
-    if remains := done.get("remains"):
-        write("The name may remain in:")
-        for location in remains:
-            write(f"  - {location}")
+app.command()(erase)
+app.command()(redact)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from pydantic import Field
+
 from app.api.envelope import ApiModel, ResponseModel
 
 
@@ -100,8 +102,64 @@ class ConsistencyProof(ResponseModel):
     root: str
 
 
-class ErasePerson(ApiModel):
-    """A request to erase a person's identity from the audit log."""
+class ChosenRuns(ApiModel):
+    """The runs whose output is changed: those that `runs`, `jobs` or `namespaces` names."""
+
+    runs: list[str] = Field(default_factory=list)
+    """IDs of runs. A workflow run includes its steps."""
+    jobs: list[str] = Field(default_factory=list)
+    """Jobs, by ID or as namespace/name."""
+    namespaces: list[str] = Field(default_factory=list)
+    """Namespaces, by name or as a pattern such as pay-* or *."""
+    since: str = ""
+    """Only runs that started at or after this time (RFC 3339)."""
+    until: str = ""
+    """Only runs that started before this time (RFC 3339)."""
+    dry_run: bool = False
+    """Change nothing, and only report what would change."""
+
+
+class ChangedJob(ResponseModel):
+    """The runs of one job whose output contains the text."""
+
+    job: str
+    runs: int
+    logs: int
+    example: str
+    """One of the lines, as it reads after the change."""
+
+
+class OutputChanges(ResponseModel):
+    """What changes in the logs, responses, causes and outputs of the chosen runs."""
+
+    runs: int
+    """Number of runs in which the text was found and is replaced."""
+    jobs: list[ChangedJob]
+    unread_logs: int
+    """Number of logs that this node does not have. They are changed wherever a copy exists."""
+    held_runs: int
+    """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
+    unfinished_runs: int
+    """Number of runs that were not searched, because they or their workflow have not ended."""
+
+
+class RedactText(ChosenRuns):
+    """A request to replace a text with *** in the output of chosen runs."""
+
+    text: str
+    """The text, such as a leaked password. It is stored only in encrypted form."""
+
+
+class TextRedacted(ResponseModel):
+    """The result of a redaction, or its preview."""
+
+    output: OutputChanges
+    remains: list[str]
+    """Locations where the text may still appear."""
+
+
+class ErasePerson(ChosenRuns):
+    """A request to erase a person's identity from the audit log and the output of chosen runs."""
 
     person: str
     """The person's name, as it appears in the audit log."""
@@ -111,13 +169,15 @@ class PersonErased(ResponseModel):
     """The result of erasing a person's identity from the audit log."""
 
     person: str
-    """The pseudonym that replaces the person's name."""
+    """The pseudonym that replaces the person's name, or a placeholder in a preview."""
     matched_records: int
     """Number of audit records that contained the name of the person or of one of their API keys."""
     matched_keys: list[str]
     """The person's deleted API keys, whose names were also erased."""
     remains: list[str]
     """Locations where the person's name may still appear."""
+    output: OutputChanges | None
+    """What changes in the output of runs. Null if none were chosen."""
 
 
 class AuditVerdict(ResponseModel):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 import shutil
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -38,6 +38,7 @@ from engine.history.retention.cold_retention import apply_retention_to_day, rete
 from engine.history.retention.policy import ClockStability, Retention
 from engine.history.retention.requests import read_deletions
 from engine.history.store import History
+from engine.model.runs.redaction import Redaction, Replacer
 
 PROBE_FILE: Final = "trial"
 ORPHAN_GRACE_US: Final = 3600 * SECOND_US
@@ -176,18 +177,19 @@ class Depot:
                 delete_local_runs(history, day)
                 self._left_node.add(day.day)
 
-    def erase(self, names: Mapping[str, str]) -> None:
-        """Rewrite the archived history that mentions people whose personal data was erased.
-
-        `names` is keyed by pseudonym.
-        """
-        if not names or not self._leads():
+    def rewrite(
+        self, names: Mapping[str, str], redactions: Sequence[tuple[Redaction, Replacer]]
+    ) -> None:
+        """Apply erasures and redactions to the archived history. `names` is keyed by pseudonym."""
+        if not (names or redactions) or not self._leads():
             return
-        from engine.history.retention.cold_erasure import erase_day, erasers_of  # rarely needed
+        from engine.history.retention.cold_erasure import erase_day, rewrites_of  # rarely needed
 
-        erasers = erasers_of(self._history, names)
+        if redactions and self._history.watermark < redactions[-1][0].index:
+            return  # a day would skip the earlier erasures that the history still lacks
+        rewrites = rewrites_of(self._history, names, redactions)
         for day in [*self._history.cold_storage.days().values()]:
-            pending = [(index, eraser) for index, eraser in erasers if index > day.erased]
+            pending = [rewrite for rewrite in rewrites if rewrite.is_pending(day)]
             if day.depot == self._name and pending and self._leads() and not self._ended.is_set():
                 with self._staging_folder() as folder:
                     self._upload_day(folder, erase_day(self._history, day, pending, folder))

@@ -1,20 +1,17 @@
-"""Moves the logs of old runs to cold storage, and applies retention and erasure to them there."""
+"""Moves the logs of old runs to cold storage, and applies retention and redaction there."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
 
 from app.features.backups.storage import Storage
 from app.features.logs.recorded_runs import known_runs, without_run
+from app.features.logs.redaction import logs_of, open_redactions
 from app.node.context import NodeContext
 from engine.core.ids import Instant
 from engine.history.retention.requests import read_deletions
-from engine.logs.rewriting import erase_names
+from engine.logs.rewriting import redact_file
 from engine.logs.store import COLD_FOLDER, SUFFIX, LogFile, LogId
-from engine.model.erasure import Eraser
-
-_ERASED: Final = f"{COLD_FOLDER}/erased-"
 
 
 def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
@@ -31,7 +28,7 @@ def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -
             for log in [log for log in stored if log.execution_id not in known]:
                 storage.discard(_name(log))
                 stored.remove(log)
-        _erase(node, storage, stored, files)
+        _redact(node, storage, stored, files)
     for due in store.pages(until_us=until_us):
         new = [file for file in due if file.id not in stored]
         if new and node.epoch():
@@ -48,11 +45,14 @@ def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -
 
 def _upload(node: NodeContext, storage: Storage, files: list[LogFile]) -> None:
     """Upload the logs of finished runs, for as long as this node leads."""
-    unknown = {*without_run(node, files)}
+    unknown, redactions = {*without_run(node, files)}, open_redactions(node)
     for file in files:
         if file not in unknown and not node.view.execution(file.id.execution_id) and node.epoch():
             with node.dispatch.logs.borrow(file.id) as path:
                 if path.exists():  # it may have been deleted for lack of space
+                    for redaction, replacer in redactions:  # this node may not have applied it yet
+                        if file.id.execution_id in redaction.runs:
+                            redact_file(path, replacer)
                     storage.put(path, _name(file.id))
 
 
@@ -62,16 +62,19 @@ def _deletes_runs(node: NodeContext) -> bool:
         return bool(history.retention.is_on or history.bytes_max() or read_deletions(db))
 
 
-def _erase(node: NodeContext, storage: Storage, logs: set[LogId], files: Mapping[str, int]) -> None:
-    """Remove recently erased names from the stored logs. A file marks each person as done."""
-    names = node.view.erased_names().items()
-    erasers = [Eraser(name, person) for person, name in names if _ERASED + person not in files]
-    for log in logs if erasers else ():
-        with storage.local(_name(log)) as path:
-            if erase_names(path, erasers):
-                storage.put(path, _name(log))
-    for eraser in erasers:
-        storage.touch(_ERASED + eraser.person)
+def _redact(
+    node: NodeContext, storage: Storage, logs: set[LogId], files: Mapping[str, int]
+) -> None:
+    """Apply recent redactions to the stored logs. A file marks each as done."""
+    for redaction, replacer in open_redactions(node):
+        # The index alone could be that of an entry from before a restore.
+        marker = f"{COLD_FOLDER}/redacted-{redaction.index}-{redaction.at}"
+        if marker not in files:
+            for log in logs.intersection(logs_of(redaction)):
+                with storage.local(_name(log)) as path:
+                    if redact_file(path, replacer):
+                        storage.put(path, _name(log))
+            storage.touch(marker)
 
 
 def _name(log: LogId) -> str:

@@ -49,6 +49,7 @@ class ColdStorageManager:
         folder: where this node stores files in transit.
         allowed: the only local folders in which cold storage may be located.
         maintain_logs: moves the logs that ended before a time to a location. It blocks.
+        rewrite: applies the recent erasures and redactions to a location's history. It blocks.
     """
 
     def __init__(
@@ -64,8 +65,10 @@ class ColdStorageManager:
         folder: Path,
         allowed: Sequence[Path],
         maintain_logs: Callable[[Storage, Instant], None] = lambda _storage, _until: None,
+        rewrite: Callable[[Depot], None] = lambda _depot: None,
     ):
         self._maintain_logs = maintain_logs
+        self._rewrite = rewrite
         self._view = view
         self._history = history
         self._leads = leads
@@ -158,7 +161,7 @@ class ColdStorageManager:
             now = self._clock.now_us()
             until_us = now - now % DAY_US - parse_duration(spec.after)
             await asyncio.to_thread(depot.move, until_us)
-            await asyncio.to_thread(depot.erase, self._view.erased_names())
+            await asyncio.to_thread(self._rewrite, depot)
             await asyncio.to_thread(depot.apply_retention)
             await asyncio.to_thread(depot.shrink_local_window)
             await asyncio.to_thread(depot.delete_orphans)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from app.features.backups.storage import Storage
+from app.features.cold_storage.depot import Depot
 from app.features.cold_storage.mover import ColdStorageManager
 from app.node.context import NodeContext
 from engine.core.ids import Instant
@@ -22,7 +23,16 @@ def mover(node: NodeContext) -> ColdStorageManager:
         folder=node.data_dir / "moving",
         allowed=node.config.cluster.backup_folders,
         maintain_logs=partial(_maintain_logs, node),
+        rewrite=partial(_rewrite, node),
     )
+
+
+def _rewrite(node: NodeContext, depot: Depot) -> None:
+    from app.features.logs.redaction import open_redactions  # most nodes have no cold storage
+
+    # In this order, no erasure before the latest of these redactions is missing.
+    redactions = open_redactions(node)
+    depot.rewrite(node.view.erased_names(), redactions)
 
 
 def _maintain_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:

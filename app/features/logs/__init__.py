@@ -1,4 +1,4 @@
-"""The logs of runs: reading and searching them, copying them between nodes, and deleting them."""
+"""The logs of runs: reading, searching, copying, redacting and deleting them."""
 
 from app.feature import Command, Feature, Heading, Routes, Service
 
@@ -22,12 +22,20 @@ FEATURE = Feature(
         Command("execution output", "cli:logs", hidden=True),
     ),
     alarms="alarms:alarms",
-    services=tuple(
-        Service(name, ref, on="every node", when=lambda node: node.dispatch.logs.is_in_use)
-        for name, ref in (
-            ("log-copies", "copier:LogCopier"),
-            ("log-space", "space:LogSpace"),
-            ("log-maintenance", "maintenance:LogMaintenance"),
-        )
+    services=(
+        *(
+            Service(name, ref, on="every node", when=lambda node: node.dispatch.logs.is_in_use)
+            for name, ref in (
+                ("log-copies", "copier:LogCopier"),
+                ("log-space", "space:LogSpace"),
+                ("log-maintenance", "maintenance:LogMaintenance"),
+            )
+        ),
+        Service(
+            "redactions",
+            "redaction:RedactionApplier",
+            on="every node",
+            when=lambda node: bool(node.view.redactions()),
+        ),
     ),
 )

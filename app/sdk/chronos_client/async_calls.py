@@ -147,6 +147,8 @@ class AsyncAudit(AsyncAsking):
     ) -> types.PersonErased:
         """Erase a former user's name and addresses, and those of their API keys, from the
         audit.
+
+        The name is replaced in logs and other output only for the chosen runs, except held ones.
         """
         result: types.PersonErased = await self._asks(
             "POST", "/api/v1/audit/erase", document=document, key=idempotency_key
@@ -169,6 +171,17 @@ class AsyncAudit(AsyncAsking):
         """
         result: types.InclusionProof = await self._asks(
             "GET", "/api/v1/audit/inclusion", {"record": record, "size": size}
+        )
+        return result
+
+    async def redact_text(
+        self, document: types.RedactText, *, idempotency_key: str | None = None
+    ) -> types.TextRedacted:
+        """Replace a text with *** in the logs and other output of chosen runs, except held
+        ones.
+        """
+        result: types.TextRedacted = await self._asks(
+            "POST", "/api/v1/audit/redact", document=document, key=idempotency_key
         )
         return result
 

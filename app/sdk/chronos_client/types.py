@@ -1666,6 +1666,16 @@ class ChangeDocument(TypedDict):
     """Options of a protocol other than HTTP, such as the subject of a message."""
 
 
+class ChangedJob(TypedDict):
+    """The runs of one job whose output contains the text."""
+
+    job: str
+    runs: int
+    logs: int
+    example: str
+    """One of the lines, as it reads after the change."""
+
+
 class Channel(TypedDict):
     """A destination for notifications, such as email, Slack or PagerDuty."""
 
@@ -3301,8 +3311,20 @@ class EncryptionKeyRotation(TypedDict):
 
 
 class ErasePerson(TypedDict):
-    """A request to erase a person's identity from the audit log."""
+    """A request to erase a person's identity from the audit log and the output of chosen runs."""
 
+    runs: NotRequired[list[str]]
+    """IDs of runs. A workflow run includes its steps."""
+    jobs: NotRequired[list[str]]
+    """Jobs, by ID or as namespace/name."""
+    namespaces: NotRequired[list[str]]
+    """Namespaces, by name or as a pattern such as pay-* or *."""
+    since: NotRequired[str]
+    """Only runs that started at or after this time (RFC 3339)."""
+    until: NotRequired[str]
+    """Only runs that started before this time (RFC 3339)."""
+    dry_run: NotRequired[bool]
+    """Change nothing, and only report what would change."""
     person: str
     """The person's name, as it appears in the audit log."""
 
@@ -6571,6 +6593,20 @@ class Output(TypedDict):
     """The node that runs or ran the command."""
 
 
+class OutputChanges(TypedDict):
+    """What changes in the logs, responses, causes and outputs of the chosen runs."""
+
+    runs: int
+    """Number of runs in which the text was found and is replaced."""
+    jobs: list[ChangedJob]
+    unread_logs: int
+    """Number of logs that this node does not have. They are changed wherever a copy exists."""
+    held_runs: int
+    """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
+    unfinished_runs: int
+    """Number of runs that were not searched, because they or their workflow have not ended."""
+
+
 class Overview(TypedDict):
     """A summary of the cluster's jobs and runs in a time window."""
 
@@ -6743,7 +6779,7 @@ class PersonErased(TypedDict):
     """The result of erasing a person's identity from the audit log."""
 
     person: str
-    """The pseudonym that replaces the person's name."""
+    """The pseudonym that replaces the person's name, or a placeholder in a preview."""
     matched_records: int
     """Number of audit records that contained the name of the person or of one of their API
     keys.
@@ -6752,6 +6788,8 @@ class PersonErased(TypedDict):
     """The person's deleted API keys, whose names were also erased."""
     remains: list[str]
     """Locations where the person's name may still appear."""
+    output: OutputChanges | None
+    """What changes in the output of runs. Null if none were chosen."""
 
 
 class PlacedJob(TypedDict):
@@ -7912,6 +7950,25 @@ class RecommendedSchedule(TypedDict):
     tested_runs: int
     needs_trial: bool
     """Whether the job's history does not show how it does at the suggested time."""
+
+
+class RedactText(TypedDict):
+    """A request to replace a text with *** in the output of chosen runs."""
+
+    runs: NotRequired[list[str]]
+    """IDs of runs. A workflow run includes its steps."""
+    jobs: NotRequired[list[str]]
+    """Jobs, by ID or as namespace/name."""
+    namespaces: NotRequired[list[str]]
+    """Namespaces, by name or as a pattern such as pay-* or *."""
+    since: NotRequired[str]
+    """Only runs that started at or after this time (RFC 3339)."""
+    until: NotRequired[str]
+    """Only runs that started before this time (RFC 3339)."""
+    dry_run: NotRequired[bool]
+    """Change nothing, and only report what would change."""
+    text: str
+    """The text, such as a leaked password. It is stored only in encrypted form."""
 
 
 class Redis(TypedDict):
@@ -11044,6 +11101,14 @@ class TestResponse(TypedDict):
     timestamp: str
     request_echo: dict[str, Any]
     """The request that was sent, with credentials redacted."""
+
+
+class TextRedacted(TypedDict):
+    """The result of a redaction, or its preview."""
+
+    output: OutputChanges
+    remains: list[str]
+    """Locations where the text may still appear."""
 
 
 class SharedDocumentsRequest(TypedDict):

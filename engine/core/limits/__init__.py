@@ -86,6 +86,13 @@ COMMENT_RATE: Final = _request(
     10, "comments", "one person on one job or resource in a minute", code="RATE_LIMITED"
 )
 AUDIT_REASON: Final = _request(2_000, CHARACTERS, "the reason for resolving an audit alarm")
+REDACTED_TEXT: Final = _request(10_000, CHARACTERS, "a text to redact")
+REDACTED_RUNS: Final = _request(
+    10_000,
+    "runs",
+    "the output that one redaction or erasure changes",
+    hint="choose fewer jobs, or a shorter period with since and until",
+)
 KEY_OVERLAP: Final = _request(90 * DAY_US, MICROSECONDS, "how long a rotated key stays valid")
 JOIN_TOKEN: Final = _request(365 * DAY_US, MICROSECONDS, "how long a join token is valid")
 WORKER_SLOTS: Final = _request(10_000, "slots", "one worker")

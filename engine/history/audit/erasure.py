@@ -24,10 +24,11 @@ from engine.history.storage.schema import (
     INCIDENTS,
     RESOURCE_VERSIONS,
     STORED,
+    WORKFLOW_STEPS,
     Column,
     Table,
 )
-from engine.model.erasure import IDENTIFIERS, Eraser
+from engine.model.erasure import CAUSES, IDENTIFIERS, OUTPUT, Eraser
 from engine.proof.amendments import Erasure, Resolution
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
 from engine.state.messages.audit import RedactedCopy
@@ -150,7 +151,8 @@ def erase(db: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int = 
             continue
         _erase_audit(db, index, erasure, name)
         if name is not None:
-            _erase_tables(db, Eraser(name, erasure.value), index)
+            eraser = Eraser(name, erasure.value, spares_output=erasure.spares_output)
+            _erase_tables(db, eraser, index)
 
 
 def _erase_audit(
@@ -241,17 +243,26 @@ def erase_rows(
     days: set[str] = set()
     for column in table.columns:
         is_free_text = column.name not in IDENTIFIERS or (table, column.name) == _INCIDENT_CAUSE
-        if column.type in ("VARCHAR", "JSON") and is_free_text:
+        if eraser.spares_output and column.name in OUTPUT:
+            if table is WORKFLOW_STEPS:  # the output of an approval is its note
+                note_eraser = Eraser(eraser.name, eraser.person)
+                days |= _erase_column(db, source, column, note_eraser, index, "changed_by <> ''")
+        elif column.type in ("VARCHAR", "JSON") and is_free_text:
             days |= _erase_column(db, source, column, eraser, index)
     return days
 
 
 def _erase_column(
-    db: duckdb.DuckDBPyConnection, source: str, column: Column, eraser: Eraser, index: int
+    db: duckdb.DuckDBPyConnection,
+    source: str,
+    column: Column,
+    eraser: Eraser,
+    index: int,
+    only: str = "true",
 ) -> set[str]:
     text = f'"{column.name}"::VARCHAR'
     needle = eraser.escaped.decode() if column.type == "JSON" else eraser.name
-    rows = f"{source} WHERE raft_index <= $index AND contains({text}, $needle)"
+    rows = f"{source} WHERE raft_index <= $index AND {only} AND contains({text}, $needle)"
     parameters = {"index": index, "needle": needle}
     # trusted table names
     if not db.execute(f"SELECT 1 FROM {rows} LIMIT 1", parameters).fetchall():  # noqa: S608
@@ -282,7 +293,7 @@ def _erase_column(
     db.execute(
         # trusted table names
         f'UPDATE {source} SET "{column.name}" = r.new FROM temp.replacements r '  # noqa: S608
-        f"WHERE raft_index <= ? AND {text} = r.old",
+        f"WHERE raft_index <= ? AND {only} AND {text} = r.old",
         [index],
     )
     db.execute("DROP TABLE temp.mentions; DROP TABLE temp.replacements")
@@ -290,6 +301,8 @@ def _erase_column(
 
 
 def _erased(text: str, column: Column, eraser: Eraser) -> str:
+    if eraser.spares_output and column.name in CAUSES:
+        return eraser.erase(text, column.name)
     field = "log" if column.name in ("cause", "failure_cause", "outputs") else column.name
     if column.type != "JSON":
         return eraser.person if text == eraser.name else eraser.erase(text, field)

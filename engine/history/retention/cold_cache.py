@@ -58,7 +58,7 @@ class Day(Record, frozen=True):
     `attempts` is the number of attempts and `digest` identifies them. `upto` is the last log entry
     that they include. If retention has removed some since, the day has a new `edition`, and
     `judged` is a hash of the retention rules that were applied. `erased` is the log entry of the
-    latest erasure that was applied to the files.
+    latest erasure or redaction that was applied to the files.
     """
 
     day: str

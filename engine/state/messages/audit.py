@@ -1,11 +1,16 @@
-"""Commands and events of the audit log: refusals, secret use, signed heads and erasure."""
+"""Commands and events of the audit log: refusals, secret use, signed heads and redaction."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
+
+from msgspec import field
 
 from engine.core.ids import Instant
 from engine.core.value import Value
+from engine.guard.need import Need, StateLookup
+from engine.model.runs.redaction import Redaction
 from engine.proof.head import AuditHead
 from engine.state.messages import Command, Event
 
@@ -134,6 +139,27 @@ class ErasePerson(Command, frozen=True, kw_only=True):
         return 4 if self.people or self.records else self.LEVEL, self.FEATURE
 
 
+class RedactRuns(Command, frozen=True, kw_only=True):
+    """Replace a secret or an erased name in the output of finished runs.
+
+    `quotations` are the changes to the state itself; see `engine/state/quoted_output.py`.
+    """
+
+    LEVEL = 7
+    FEATURE = "changing the output of runs"
+    NEEDS = "admin:users"
+
+    redaction: Redaction
+    quotations: dict[str, dict[str, str]] = field(default_factory=dict)
+
+    @property
+    def audit_subject(self) -> str:
+        return next(iter(self.redaction.runs)) if len(self.redaction.runs) == 1 else ""
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        return [Need(self.NEEDS), Need("execution:read")]
+
+
 class AttemptsNoted(Event, frozen=True, kw_only=True):
     """Refusals or secret uses were audited. `people` has the pseudonym of each one's actor."""
 
@@ -167,7 +193,7 @@ class AuditAlarmResolved(Event, frozen=True, kw_only=True):
 class PersonErased(Event, frozen=True, kw_only=True):
     """A person's name was replaced by the pseudonym `person`.
 
-    Below log format level 4, `people` is None.
+    Below log format level 4, `people` is None. From level 7 on, it `spares_output` of runs.
     """
 
     LISTS_JOBS = True
@@ -178,3 +204,11 @@ class PersonErased(Event, frozen=True, kw_only=True):
     people: tuple[str, ...] | None = None
     records: tuple[str, ...] = ()
     copies: tuple[RedactedCopy, ...] = ()
+    spares_output: bool = False
+
+
+class RunsRedacted(Event, frozen=True, kw_only=True):
+    """A redaction was recorded, which each node now applies to its history and logs."""
+
+    redaction: Redaction
+    quotations: dict[str, dict[str, str]]

@@ -1,4 +1,4 @@
-"""State machine rules for the audit log: pseudonyms, signed heads, alarms and erasure."""
+"""State machine rules for the audit log's pseudonyms, heads and alarms, erasure and redaction."""
 
 from __future__ import annotations
 
@@ -22,10 +22,13 @@ from engine.state.messages.audit import (
     ErasePerson,
     NoteAttempts,
     PersonErased,
+    RedactRuns,
     ReportAuditCheck,
     ResolveAuditAlarm,
+    RunsRedacted,
     SignAudit,
 )
+from engine.state.quoted_output import replace_quotations
 from engine.state.rules.callers import forget_identity
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
@@ -37,10 +40,10 @@ PEOPLE_MAX: Final = 10_000
 Beyond it the oldest is dropped, and that user gets a new one when they next act.
 """
 ERASURE_RETENTION_US: Final = 30 * 86_400_000_000
-"""How long erasures are remembered, so that a node that was down still applies them."""
+"""How long erasures and redactions are remembered, so that a node that was down applies them."""
 HOLD: Final = "hold"
 """The resource kind of legal holds, which prevent data from being removed."""
-_NOT_ERASED: Final = ("erased", "requests")
+_NOT_ERASED: Final = ("erased", "redactions", "requests")
 """State fields that an erasure skips.
 
 Nodes that were down need the name, and a repeated request must get the same result.
@@ -57,7 +60,7 @@ def ensure_pseudonym(state: State, name: str, index: int) -> str:
     if person is None:
         person = person_id(index, 0)
         _store_pseudonym(state, name, person)
-    if state.erased:
+    if state.erased or state.redactions:
         _prune_erasures(state, state.expiry_cutoff(ERASURE_RETENTION_US))
     return person
 
@@ -71,6 +74,7 @@ def _store_pseudonym(state: State, name: str, person: str) -> None:
 def _prune_erasures(state: State, before: Instant) -> None:
     for person in [key for key, erasure in state.erased.items() if erasure.at < before]:
         del state.erased[person]
+    state.redactions = tuple(item for item in state.redactions if item.at >= before)
 
 
 @decides(NoteAttempts)
@@ -188,6 +192,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
         people=people,
         records=command.records,
         copies=command.copies,
+        spares_output=context.rules.erasure_spares_output,
     )
     return Accepted(value=person)
 
@@ -234,14 +239,29 @@ def erased(state: State, event: PersonErased) -> None:
         return
     from engine.model.erasure import Eraser  # rarely used
 
-    eraser = Eraser(name, person)
+    eraser = Eraser(name, person, spares_output=event.spares_output)
     for field in dataclasses.fields(state):
         if field.name not in _NOT_ERASED:
             setattr(state, field.name, eraser.erase(getattr(state, field.name)))
-    if state.rules.records_attempt_reports:  # the cause of an incident quotes a log
-        for key, incident in state.incidents.items():
+    if state.rules.records_attempt_reports and not event.spares_output:
+        for key, incident in state.incidents.items():  # its cause quotes a log
             cause = eraser.erase(incident.cause, "log")
             state.incidents[key] = msgspec.structs.replace(incident, cause=cause)
+
+
+@decides(RedactRuns)
+def redact(_state: State, command: RedactRuns, context: Context) -> Decision:
+    """Record a redaction. Only the proposer can tell from the history which runs are held."""
+    redaction = msgspec.structs.replace(command.redaction, index=context.index, at=context.at)
+    yield RunsRedacted(redaction=redaction, quotations=command.quotations)
+    return Accepted(value=[*redaction.runs])
+
+
+@evolves(RunsRedacted)
+def redacted(state: State, event: RunsRedacted) -> None:
+    """Remember a redaction for all nodes, and apply it to the state."""
+    state.redactions = (*state.redactions, event.redaction)
+    replace_quotations(state, event.quotations)
 
 
 def _erase_as_level_3(state: State, name: str, person: str) -> None:

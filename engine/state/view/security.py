@@ -1,11 +1,15 @@
-"""Queries on credentials, identities, the audit log and erased names."""
+"""Queries on credentials, identities, the audit log, erased names and redactions."""
 
 from __future__ import annotations
 
-from engine.core.ids import Instant
+from collections.abc import Callable, Collection, Mapping
+
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.kinds.user import Identity
+from engine.model.runs.redaction import Redaction
 from engine.proof.head import AuditHead
 from engine.state.messages.audit import AuditCheck
+from engine.state.quoted_output import Quotations, find_quotations
 from engine.state.view.position import BaseView
 
 
@@ -45,6 +49,20 @@ class SecurityView(BaseView):
         """Return the recently erased names, by the pseudonym that replaced each."""
         with self._lock:
             return {person: erasure.name for person, erasure in self._state.erased.items()}
+
+    def redactions(self) -> tuple[Redaction, ...]:
+        """Return the recent replacements of a text in the output of runs, oldest first."""
+        return self._state.redactions
+
+    def find_quotations(
+        self,
+        replace: Callable[[str], str],
+        runs: Mapping[ExecutionId, tuple[JobId, Instant]],
+        incidents: Collection[str],
+    ) -> Quotations:
+        """Return what a replacement in the output of some runs changes in the state."""
+        with self._lock:
+            return find_quotations(self._state, replace, runs, incidents)
 
     def erased_at(self, person: str) -> Instant:
         """Return when the name behind a pseudonym was erased, or 0 if long ago or never."""

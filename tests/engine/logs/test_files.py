@@ -2,17 +2,20 @@
 
 import errno
 import random
+from itertools import pairwise
 
 import pytest
 
 from engine.logs import reader as reading
+from engine.logs import rewriting
 from engine.logs import writer as writing
 from engine.logs.frames import END, Stream, encode_text, zstd
-from engine.logs.rewriting import erase_names, finish_abandoned
+from engine.logs.rewriting import finish_abandoned, redact_file
 from engine.logs.store import FINISHED, LogId
 from engine.logs.uploader import LogUploader
 from engine.logs.writer import LogWriter
 from engine.model.erasure import Eraser
+from engine.model.runs.redaction import Replacer
 from tests.kit.logs import TemporaryLogs
 
 LOG = LogId("exe_1", 1)
@@ -180,10 +183,25 @@ def test_the_log_of_a_killed_worker_ends_with_a_notice(logs):
     assert (logs.text, logs.is_finished(LOG)) == ("one\n[stopped]\n", True)
 
 
-def test_erasure_replaces_a_name_and_nothing_else(logs):
-    store(logs, b"mail to ann\n", b"anna \xff\n")
-    assert erase_names(logs.path(LOG), [Eraser("ann", "per_1")])
-    assert (logs.data(LOG), logs.is_finished(LOG)) == (b"mail to per_1\nanna \xff\n", True)
+@pytest.mark.parametrize("seed", range(20))
+def test_a_name_is_replaced_wherever_frames_and_parts_end(logs, seed, monkeypatch):
+    monkeypatch.setattr(rewriting, "PART_CHARS", 30)
+    monkeypatch.setattr(rewriting, "HELD_BACK_CHARS", 20)
+    monkeypatch.setattr(rewriting, "FRAME_BYTES_MAX", 16)
+    rng = random.Random(seed)
+    lines = rng.choices(["to änn".encode(), "änna xänn".encode(), b"\xff\xc3", b""], k=60)
+    text = b"\n".join(lines)
+    ends = sorted(rng.sample(range(1, len(text)), 50))
+    store(logs, *(text[start:end] for start, end in pairwise([0, *ends, len(text)])))
+    assert redact_file(logs.path(LOG), Replacer(Eraser("änn", "").find_in_output, "per_1"))
+    assert logs.data(LOG) == text.replace("to änn".encode(), b"to per_1")
+    assert logs.is_finished(LOG)
+
+
+def test_lines_keep_their_numbers_when_a_text_of_several_is_redacted(logs):
+    store(logs, b"a KEY\n", b"KEY b\nc")
+    redact_file(logs.path(LOG), Replacer(lambda _: [(2, 9)], "***"))
+    assert logs.text == "a ***\n b\nc"
 
 
 @pytest.mark.parametrize("run", ["../x", "a/b", "", "exe_1\n"])

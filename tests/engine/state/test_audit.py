@@ -8,6 +8,7 @@ from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import SecretHolder
 from engine.model.kinds.user import Identity
 from engine.model.runs.execution import AttemptResult
+from engine.model.runs.redaction import Redaction
 from engine.model.saved_query import SavedQuery
 from engine.proof.head import AuditHead
 from engine.state.messages import Origin
@@ -17,6 +18,7 @@ from engine.state.messages.audit import (
     ErasePerson,
     NoteAttempts,
     RedactedCopy,
+    RedactRuns,
     ReportAuditCheck,
     ResolveAuditAlarm,
     SignAudit,
@@ -186,12 +188,15 @@ def test_a_record_with_unset_fields_can_be_erased():
     assert Eraser("ann", "per_1").erase(result).error == "by per_1"
 
 
-def test_an_erasure_is_remembered_for_thirty_days(machine):
+def test_erasures_and_redactions_are_remembered_for_thirty_days(machine):
+    machine.ok(RedactRuns(redaction=Redaction(runs={"exe_1": 1}, since_us=0, sealed="k.x")))
     person = machine.ok(ErasePerson(name="ann"))
     assert person == person_id(machine.index, 1)
     machine.live(30 * DAY)
     act(machine, "bob")
     assert machine.view.erased_at(person) == NOW
+    assert len(machine.view.redactions()) == 1
     machine.now += 1
     act(machine, "bob")
     assert machine.view.erased_at(person) == 0
+    assert machine.view.redactions() == ()

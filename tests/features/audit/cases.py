@@ -15,6 +15,7 @@ CASES = {
     "prove_consistency": Case("audit/consistency?before=1"),
     "show_audit_status": Case("audit/status"),
     "resolve_audit_alarm": Case("audit/resolve", {"reason": "x"}, is_global=True, status=409),
+    "redact_text": Case("audit/redact", {"text": "leaked", "namespaces": ["*"]}, is_global=True),
     "erase_person": Case("audit/erase", {"person": "$new_name"}),
 }
 

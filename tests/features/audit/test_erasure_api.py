@@ -19,8 +19,8 @@ from app.features.collaboration.erasure import DraftEraser
 from app.node.current_jobs import CurrentJobs
 from engine.core.clock import DAY_US, SystemClock
 from engine.history.retention.policy import ClockStability
-from engine.history.storage.schema import AUDIT, EXECUTIONS, STORED
-from engine.model.erasure import IDENTIFIERS, names_people
+from engine.history.storage.schema import AUDIT, STORED
+from engine.model.erasure import IDENTIFIERS, OUTPUT, names_people
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
@@ -66,8 +66,8 @@ def add_row_to_every_table(db):
                 values[column.name] = "'x'" if column.name in IDENTIFIERS else f"'{text}'"
             elif column.type == "JSON" and column.name not in IDENTIFIERS:
                 values[column.name] = f"""'{{"data": {{"changed_by": "{NAME}"}}}}'"""
-        if table is EXECUTIONS:
-            values["failure_cause"] = values["cause_line"] = f"'no access for user:{NAME}'"
+            if column.name in OUTPUT:  # only a redaction changes it
+                values.pop(column.name, None)
         if table is not AUDIT:
             names = ", ".join(f'"{name}"' for name in values)
             db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")
@@ -126,7 +126,7 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
         assert mentions(db, [source for source in files() if "/cold/" in source])
 
     assert "backups" in (await send("POST", "audit/erase", {"person": NAME}))["remains"][0]
-    await asyncio.to_thread(depot.erase, view.erased_names())
+    await asyncio.to_thread(depot.rewrite, view.erased_names(), [])
     for _ in range(2):  # a replaced file is deleted on the second pass
         depot._tidied_us = None
         depot.delete_orphans()

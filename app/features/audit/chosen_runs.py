@@ -1,0 +1,234 @@
+"""Finds which of the runs that an administrator chose contain a text. These functions block."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
+
+import duckdb
+
+from app.api.problems import not_found
+from app.node.context import NodeContext
+from engine.core import limits
+from engine.core.clock import FOREVER_US
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.retention.cold_archive import TABLES, load_cold_rows
+from engine.history.retention.expiry import OWNER_ID, bind_condition, protected_runs
+from engine.history.retention.policy import LegalHoldScope
+from engine.history.run_output import OUTPUT_COLUMNS, PAGE_ROWS, changed_rows
+from engine.history.storage.schema import EXECUTIONS, Table
+from engine.history.store import History
+from engine.logs.rewriting import find_example
+from engine.logs.store import LogId
+from engine.model.runs.redaction import Replacer
+from engine.model.workflows.workflow import workflow_id
+
+_STEPS: Final = protected_runs("false").replace("$open_runs", "$runs")
+"""SQL for the runs in `$runs` and their steps, at any depth."""
+_IS_SELECTED: Final = f"""
+(id IN ({_STEPS}) OR list_contains($jobs::VARCHAR[], job_id)
+    OR list_contains($jobs::VARCHAR[], {OWNER_ID})
+    OR list_contains($namespaces::VARCHAR[], namespace))
+AND epoch_us(coalesce(started_at, scheduled_time)) >= $since
+AND epoch_us(coalesce(started_at, scheduled_time)) < $until
+"""
+_ENCLOSES_CHOSEN: Final = """id IN (
+    SELECT run_id FROM workflow_steps WHERE execution_id IN (SELECT id FROM temp.chosen)
+)"""
+"""A workflow run quotes the errors and outputs of its steps."""
+_CHOSEN: Final = """
+SELECT chosen.*, coalesce(logs.attempts, []) FROM temp.chosen LEFT JOIN (
+    SELECT id, list(attempt) AS attempts FROM (
+        SELECT execution_id AS id, attempt FROM attempt_reports WHERE log_bytes > 0
+        UNION SELECT execution_id, attempt FROM attempts WHERE outcome IN ('lost', 'cancelled')
+            AND execution_id IN (SELECT id FROM temp.chosen WHERE is_command)
+    ) SEMI JOIN temp.chosen USING (id) GROUP BY id
+) AS logs USING (id)
+"""
+"""The fields of `ChosenRun`. An attempt that was cut short may have a log, but reports no size."""
+
+
+class Selection(NamedTuple):
+    """The runs, jobs and namespace patterns that were named, and the period of the runs' starts."""
+
+    runs: list[ExecutionId]
+    jobs: list[JobId]
+    namespaces: list[str]
+    since_us: Instant
+    until_us: Instant
+
+
+class ChosenRun(NamedTuple):
+    """A finished run. `since_us` precedes its rows, and `logged` are its attempts with a log."""
+
+    id: ExecutionId
+    job_id: JobId
+    job: str
+    fire_us: Instant
+    since_us: Instant
+    attempts: int
+    is_command: bool
+    is_held: bool
+    logged: list[int]
+
+
+class Match(NamedTuple):
+    """A run that contains the text, or has logs that this node cannot read and that may."""
+
+    run: ChosenRun
+    example: str
+    logs: int
+    unread_logs: int
+
+
+@dataclass
+class SearchResult:
+    """The runs to change, their incidents, and the numbers of the runs that cannot be changed."""
+
+    matches: list[Match] = field(default_factory=list)
+    incidents: set[str] = field(default_factory=set)
+    held_runs: int = 0
+    unfinished_runs: int = 0
+
+
+def search(node: NodeContext, selection: Selection, replacer: Replacer) -> SearchResult:
+    """Search the rows and logs of the selected runs.
+
+    Raises:
+        Refusal: NOT_FOUND for a run or namespace that has no record.
+        LimitExceeded: too many runs match.
+        NotReady: the legal holds cannot be evaluated, or cold storage cannot be read.
+    """
+    history, result = node.history, SearchResult()
+    open_runs = node.view.open_executions()
+    held = history.held()  # this waits until the history has the runs that are no longer open
+    with history.cursor() as db:
+        selection = selection._replace(namespaces=_namespaces(db, selection.namespaces))
+        _choose(history, db, selection, held)
+        known = db.execute(
+            "SELECT id FROM temp.chosen WHERE id IN (SELECT unnest(?::VARCHAR[]))", [selection.runs]
+        ).fetchall()
+        open_ids = [run.id for run in open_runs]
+        for unknown in sorted({*selection.runs} - {run for (run,) in known} - {*open_ids}):
+            raise not_found("runs", unknown, "give the ID of a run that started in the period")
+        # A workflow that is still running keeps the output of its steps, and records it again.
+        unfinished = f"DELETE FROM temp.chosen WHERE id IN ({_STEPS})"  # noqa: S608  # constants
+        result.unfinished_runs = db.execute(unfinished, {"runs": open_ids}).fetchall()[0][0]
+        examples = _search_rows(history, db, replacer)
+        db.execute(_CHOSEN)
+        while rows := db.fetchmany(PAGE_ROWS):
+            for run in map(ChosenRun._make, rows):
+                match = _search_logs(node, run, replacer, examples.get(run.id, ""))
+                if match.example or match.unread_logs:
+                    if run.is_held:
+                        result.held_runs += 1
+                    else:
+                        result.matches.append(match)
+            limits.REDACTED_RUNS.check(len(result.matches), "runs")
+        incidents = db.execute(
+            "SELECT id FROM incidents WHERE execution_id IN (SELECT unnest(string_split(?, ',')))",
+            [",".join(match.run.id for match in result.matches) or "none"],
+        ).fetchall()
+    result.incidents = {incident for (incident,) in incidents}
+    for open_run in open_runs:
+        job = node.view.job(workflow_id(open_run.job_id))
+        is_named = job and (job.id in selection.jobs or job.namespace in selection.namespaces)
+        has_started = selection.since_us <= open_run.started_us < selection.until_us
+        if open_run.id in selection.runs or (is_named and open_run.started_us and has_started):
+            result.unfinished_runs += 1
+    return result
+
+
+def _namespaces(db: duckdb.DuckDBPyConnection, patterns: list[str]) -> list[str]:
+    """Return the namespaces that match any of some patterns, each of which must match one."""
+    known = "SELECT namespace FROM job_versions UNION SELECT namespace FROM executions"
+    names = [name for (name,) in db.execute(known).fetchall()] if patterns else []
+    for pattern in patterns:
+        if pattern != "*" and not any(fnmatchcase(name, pattern) for name in names):
+            raise not_found("namespaces", pattern, "give a name, or a pattern such as pay-*")
+    return [name for name in names if any(fnmatchcase(name, pattern) for pattern in patterns)]
+
+
+def _choose(
+    history: History, db: duckdb.DuckDBPyConnection, selection: Selection, held: LegalHoldScope
+) -> None:
+    """Create the temporary table `chosen`, with the selected runs that have finished."""
+    values = held.values | selection._asdict()
+    values |= {"since": selection.since_us, "until": selection.until_us}
+
+    def execute(statement: str, source: str, condition: str) -> int:
+        query = f"""
+            {statement} SELECT id, job_id, namespace || '/' || job_name AS job,
+                epoch_us(scheduled_time) AS fire_us,
+                epoch_us(least(started_at, recorded_at)) AS since_us, attempts,
+                method = 'RUN' AS is_command,
+                {held.condition} OR id IN ({protected_runs(held.condition)}) AS is_held
+            FROM {source} WHERE {condition}
+        """  # noqa: S608  # trusted SQL
+        return int(db.execute(*bind_condition(query, values)).fetchall()[0][0])
+
+    def add(source: str, condition: str) -> int:
+        is_new = "id NOT IN (SELECT id FROM temp.chosen)"
+        return execute("INSERT INTO temp.chosen", source, f"{condition} AND {is_new}")
+
+    execute("CREATE TEMP TABLE chosen AS", "executions", _IS_SELECTED)
+    local_since_us = history.cold_storage.local_since_us
+    for source in _cold_rows(history, db, EXECUTIONS, selection.since_us, local_since_us):
+        add(source, _IS_SELECTED)
+    while add("executions", _ENCLOSES_CHOSEN):
+        pass
+
+
+def _cold_rows(
+    history: History,
+    db: duckdb.DuckDBPyConnection,
+    table: Table,
+    since_us: Instant,
+    until_us: Instant = FOREVER_US,
+) -> Iterator[str]:
+    """Load each day of a period from cold storage in turn, and yield the name of its copy."""
+    cold = history.cold_storage
+    for day in [day for day in cold.days().values() if since_us < day.end_us <= until_us]:
+        with cold.local_copies([day], 0, FOREVER_US, table, patience_s=None) as paths:
+            if paths:
+                load_cold_rows(db, table, paths)
+                yield "temp.cold"
+                db.execute("DROP TABLE temp.cold")
+
+
+def _search_rows(
+    history: History, db: duckdb.DuckDBPyConnection, replacer: Replacer
+) -> dict[ExecutionId, str]:
+    """Return an example for each chosen run that has the text in a row."""
+    examples: dict[ExecutionId, str] = {}
+    since_us, held_count = db.execute(
+        "SELECT coalesce(min(since_us), ?), count(*) FILTER (is_held) FROM temp.chosen",
+        [FOREVER_US],
+    ).fetchall()[0]
+
+    def search_in(table: Table, source: str) -> None:
+        for row in changed_rows(db, table, source, replacer):
+            examples.setdefault(row.run, row.example or replacer.replacement)
+            limits.REDACTED_RUNS.check(len(examples) - held_count, "runs")
+
+    for table in OUTPUT_COLUMNS:
+        search_in(table, table.name)
+    for table in TABLES:
+        for source in _cold_rows(history, db, table, since_us):
+            search_in(table, source)
+    return examples
+
+
+def _search_logs(node: NodeContext, run: ChosenRun, replacer: Replacer, example: str) -> Match:
+    store, logs, unread = node.dispatch.logs, 0, {*run.logged}
+    for attempt in range(1, run.attempts + 1) if store.is_in_use else ():
+        if reader := store.open(LogId(run.id, attempt)):
+            with reader:
+                found = find_example(reader, replacer)
+            if found:
+                example, logs = found, logs + 1
+            if found or reader.is_finished:
+                unread.discard(attempt)
+    return Match(run, example, logs, len(unread))

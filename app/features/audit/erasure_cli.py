@@ -1,0 +1,132 @@
+"""The commands that erase a person, and that redact a text in the output of runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from app.cli.files import prompt_secret
+from app.cli.output import rows, write
+from app.cli.session import connected, refuse
+from app.cli.times import as_rfc3339
+from engine.core.english import counted
+from engine.proof.record import count_records
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+PATIENCE_S: Final = 600
+Runs = Annotated[
+    list[str] | None, typer.Option("--run", help="Change the output of this run, by its ID.")
+]
+Jobs = Annotated[
+    list[str] | None, typer.Option("--job", help="Change the output of this job's runs.")
+]
+Namespaces = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--namespace", "-n", help="Change the output of runs in this namespace, or pattern."
+    ),
+]
+Since = Annotated[str, typer.Option("--since", help="Only runs that started from this time on.")]
+Until = Annotated[str, typer.Option("--until", help="Only runs that started before this time.")]
+DryRun = Annotated[bool, typer.Option("--dry-run", help="Only show what would change.")]
+
+
+def erase(
+    context: typer.Context,
+    person: Annotated[
+        str, typer.Argument(help="The person's name, as it appears in the audit log.")
+    ],
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    run: Runs = None,
+    job: Jobs = None,
+    namespace: Namespaces = None,
+    since: Since = "",
+    until: Until = "",
+    dry_run: DryRun = False,
+) -> None:
+    """Replace a person's name in the audit log, and in the output of chosen runs, with a pseudonym.
+
+    The output lists the locations where the name may remain.
+    """
+    request: types.ErasePerson = {"person": person}
+    if run or job or namespace or since or until:  # an earlier release rejects these fields
+        request["runs"], request["jobs"] = run or [], job or []
+        request["namespaces"] = namespace or []
+        request["since"], request["until"] = as_rfc3339(since), as_rfc3339(until)
+    if dry_run:
+        request["dry_run"] = True
+    elif not yes:
+        typer.confirm(f"The actions of {person} will no longer be traceable. Erase?", abort=True)
+    with connected(context, patience_s=PATIENCE_S) as client:
+        done = client.audit.erase_person(request)
+    matched = done.get("matched_records")  # an earlier release does not report it
+    if dry_run:
+        write(f"{person} would be replaced in {count_records(matched or 0)} of the audit log")
+    elif matched == 0:
+        write(f"No audit record names {person}: check the spelling, or it was erased before.")
+        write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
+    else:
+        suffix = f" in {count_records(matched)} of the audit log" if matched else ""
+        write(f"{person} was replaced with {done['person']}{suffix}")
+    if keys := done.get("matched_keys"):
+        write(f"Also {'to be ' if dry_run else ''}erased: {', '.join(keys)}")
+    if output := done.get("output"):
+        write("\n".join(_describe(output, dry_run)))
+    _list_remains("name", done.get("remains", []))
+
+
+def redact(
+    context: typer.Context,
+    run: Runs = None,
+    job: Jobs = None,
+    namespace: Namespaces = None,
+    since: Since = "",
+    until: Until = "",
+    dry_run: DryRun = False,
+) -> None:
+    """Replace a text from standard input, such as a leaked password, with *** in chosen runs.
+
+    This cannot be undone. The command fails if it had to leave out held or unfinished runs.
+    """
+    if not (run or job or namespace):
+        raise typer.BadParameter("choose the runs with --run, --job or --namespace")
+    request: types.RedactText = {
+        "runs": run or [],
+        "jobs": job or [],
+        "namespaces": namespace or [],
+        "since": as_rfc3339(since),
+        "until": as_rfc3339(until),
+        "dry_run": dry_run,
+        "text": prompt_secret("Text to redact"),
+    }
+    with connected(context, patience_s=PATIENCE_S) as client:
+        done = client.audit.redact_text(request)
+    output = done["output"]
+    write("\n".join(_describe(output, dry_run)))
+    _list_remains("text", done["remains"])
+    if not dry_run and (output["held_runs"] or output["unfinished_runs"]):
+        refuse("some of the chosen runs were left out, so the text may still be readable")
+
+
+def _describe(output: types.OutputChanges, is_preview: bool) -> Iterator[str]:
+    verb = "would be" if is_preview else "was"
+    yield f"The output of {counted(output['runs'], 'run')} {verb} changed."
+    if output["jobs"]:
+        yield from rows(output["jobs"], ("job", "runs", "logs", "example"), whole=("example",))
+    if count := output["unread_logs"]:
+        yield f"Not on this node, and changed wherever a copy exists: {counted(count, 'log')}."
+    if count := output["held_runs"]:
+        yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it to change them."
+    if count := output["unfinished_runs"]:
+        yield f"Left out: {counted(count, 'unfinished run')}. Repeat this once they have ended."
+
+
+def _list_remains(subject: str, locations: list[str]) -> None:
+    if locations:
+        write(f"The {subject} may remain in:")
+        for location in locations:
+            write(f"  - {location}")

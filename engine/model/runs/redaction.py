@@ -1,0 +1,59 @@
+"""The replacement of a text in what finished runs wrote: a secret, or an erased person's name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+from engine.core.ids import ExecutionId, Instant
+from engine.core.value import Value
+
+EXAMPLE_CONTEXT: Final = 60
+"""The characters that an example shows on each side of a replacement."""
+
+
+class Redaction(Value, frozen=True, kw_only=True):
+    """A text that every node replaces in the output of some runs.
+
+    Attributes:
+        runs: the runs, each with its number of attempts.
+        since_us: no row of these runs was recorded earlier.
+        sealed: the text, encrypted.
+        pseudonym: if set, the text is a person's name, which this replaces where it is a word.
+        index: the log entry that recorded it, at the time `at`.
+    """
+
+    runs: dict[ExecutionId, int]
+    since_us: Instant
+    sealed: str
+    pseudonym: str = ""
+    index: int = 0
+    at: Instant = 0
+
+
+class Replacer(NamedTuple):
+    """Replaces the spans that `find` returns, which are sorted and do not overlap.
+
+    >>> replacer = Replacer(lambda text: [(4, 7)], "***")
+    >>> replacer.replace("one two three")
+    'one *** three'
+    """
+
+    find: Callable[[str], Sequence[tuple[int, int]]]
+    replacement: str
+
+    def replace(self, text: str) -> str:
+        parts, position = [], 0
+        for start, end in self.find(text):
+            parts.append(text[position:start])
+            position = end
+        return self.replacement.join([*parts, text[position:]])
+
+    def example(self, text: str) -> str:
+        """Return the first line that changes as it will read, or "" if none does."""
+        if not (spans := self.find(text)):
+            return ""
+        start, replaced = spans[0][0], self.replace(text)
+        before = replaced[max(0, start - EXAMPLE_CONTEXT) : start]
+        after = replaced[start : start + len(self.replacement) + EXAMPLE_CONTEXT]
+        return before.rpartition("\n")[2] + after.partition("\n")[0]

@@ -1,0 +1,268 @@
+"""Redacting a text, or erasing a name, in the output of chosen runs."""
+
+import asyncio
+import threading
+
+import duckdb
+import pytest
+
+from app.features.backups.messages import StorageLocation
+from app.features.backups.storage import Storage
+from app.features.cold_storage.depot import Depot
+from app.features.cold_storage.logs import maintain_cold_logs
+from app.features.logs.redaction import RedactionApplier, open_redactions
+from engine.core import limits
+from engine.core.clock import DAY_US
+from engine.history.retention.cold_archive import delete_local_runs
+from engine.history.retention.policy import ClockStability
+from engine.history.storage.schema import STORED
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.reader import LogReader
+from engine.logs.store import LogId
+from engine.model.incident import AffectedJob, AlertKind, Incident
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import AttemptReport, LogSummary
+from engine.state.messages.executions import RecordExecutions
+from engine.state.messages.incidents import RecordIncidents
+from engine.state.snapshot import encode_state
+from tests.kit.steps import advance
+
+SECRET = "hunter7horse"
+LEAK = f"ERROR: login with {SECRET} failed"
+
+
+class Node:
+    """Runs command jobs that print a line, report it as an output and fail with it."""
+
+    def __init__(self, door, client):
+        self.door, self.client, self.logs = door, client, door.context.dispatch.logs
+
+    async def post(self, path, body=None, status=None):
+        response = await self.client.post(f"/api/v1/{path}", json=body)
+        assert response.status_code == status if status else response.is_success, response.text
+        return response.json().get("data") or response.text
+
+    async def redact(self, **fields):
+        return (await self.post("audit/redact", {"text": SECRET} | fields))["output"]
+
+    async def start(self, job="shop/load", **fields):
+        namespace, name = job.split("/")
+        document = {"name": name, "namespace": namespace, "schedule": "@yearly", "command": "x"}
+        await self.client.post("/api/v1/jobs", json=document | fields)
+        run = (await self.post(f"jobs/{job}/trigger"))["id"]
+        self.door.begin(run)
+        return run
+
+    def end(self, run, line, **fields):
+        started_us = self.door.store.view.execution(run).attempt_started_us
+        self.logs.append(LogId(run, 1), encode_text(line.encode(), started_us, Stream.STDOUT) + END)
+        report = AttemptReport(log=LogSummary(size_bytes=len(line)), cause_line=line)
+        result = {
+            "outcome": AttemptOutcome.FAILED,
+            "error": "exit status 1",
+            "response": line,
+            "report": report.with_values([("last", line, ""), ("warning", line, "")]),
+        }
+        times = {"started_us": started_us, "finished_us": started_us}
+        attempt = AttemptResult(execution_id=run, attempt=1, **times, **result | fields)
+        self.door.store.apply(RecordExecutions(results=(attempt,)))
+        assert self.door.history.wait_for(self.door.store.index, 60)
+        return run
+
+    async def run(self, line=LEAK, job="shop/load", **fields):
+        return self.end(await self.start(job), line, **fields)
+
+    def log(self, run):
+        with self.logs.open(LogId(run, 1)) as reader:
+            return b"".join(reader.read(0, reader.size)).decode()
+
+    def rows(self, run=""):
+        """Return the text of all rows in the history that mention a run."""
+        assert self.door.history.wait_for(self.door.store.index, 60)
+        tables = [table.name for table in STORED if not (run and table.name == "audit")]
+        with self.door.history.cursor() as db:
+            results = [db.execute(f"SELECT r::VARCHAR FROM {name} r").fetchall() for name in tables]
+        return "\n".join(text for rows in results for (text,) in rows if run in text)
+
+    def state(self):
+        return b"".join(encode_state(self.door.replica._state)).decode()
+
+    def open_incident(self, run, cause):
+        job = self.door.store.view.job("shop/load").id
+        affected = {job: AffectedJob(fire_us=1, joined_us=1, cause=cause, execution_id=run)}
+        incident = Incident(
+            id="inc_1",
+            key="failed:1",
+            kind=AlertKind.FAILED,
+            title="load failed",
+            cause=cause,
+            opened_us=self.door.clock.now_us(),
+            last_us=1,
+            execution_id=run,
+            affected=affected,
+        )
+        self.door.store.apply(
+            RecordIncidents(epoch=self.door.store.view.epoch, incidents=(incident,))
+        )
+
+
+@pytest.fixture
+def node(door, client):
+    return Node(door, client)
+
+
+@pytest.mark.main_path
+async def test_a_text_is_previewed_and_then_leaves_everything_but_the_audit_record(node):
+    run, clean = await node.run(), await node.run("all is well")
+    node.open_incident(run, LEAK)
+    node.logs.archive_loose()
+    before = node.rows()
+    preview = await node.redact(jobs=["shop/load"], dry_run=True)
+    example = "ERROR: login with *** failed"
+    assert preview["jobs"] == [{"job": "shop/load", "runs": 1, "logs": 1, "example": example}]
+    assert (node.rows(), node.log(run)) == (before, LEAK)
+
+    entries = []
+    node.door.store.subscribe(entries.append)
+    assert await node.redact(jobs=["shop/load"]) == preview
+    assert (node.log(run), node.log(clean)) == (example, "all is well")
+    # The masked cause would have kept most of the text, as hunter<n>horse.
+    assert "hunter" not in node.rows() + node.state() + repr(entries)
+    audit = await node.client.get("/api/v1/audit?action=redact_runs")
+    (record,) = audit.json()["data"]["records"]
+    assert (record["resource"], record["details"]) == (run, {"count": 1, "values": [run]})
+    assert (await node.redact(jobs=["shop/load"]))["runs"] == 0
+
+
+async def test_only_chosen_finished_runs_without_a_hold_change(node):
+    chosen, other = await node.run(), await node.run()
+    held, running = await node.run(job="zebra/load"), await node.start()
+    await node.post("holds", {"name": "case", "namespaces": ["zebra"]})
+    untouched = node.rows(other), node.rows(held)
+    done = await node.redact(runs=[chosen, held, running])
+    assert (done["runs"], done["held_runs"], done["unfinished_runs"]) == (1, 1, 1)
+    assert (node.rows(other), node.rows(held)) == untouched
+    assert [SECRET in node.log(run) for run in (chosen, other, held)] == [False, True, True]
+    assert (await node.redact(namespaces=["*"], until="2001-01-01T00:00:00Z"))["runs"] == 0
+
+
+async def test_the_outputs_that_a_dependent_would_receive_are_redacted(node):
+    run = await node.start(schedule="@manually")
+    dependent = {"name": "next", "namespace": "shop", "schedule": "@yearly", "command": "x"}
+    await node.post("jobs", dependent | {"dependencies": ["load"]})
+    node.end(run, LEAK, outcome=AttemptOutcome.SUCCESS, error="")
+    assert SECRET in node.state()
+    await node.redact(runs=[run])
+    assert "hunter" not in node.state()
+
+
+async def test_a_text_that_an_excerpt_cuts_is_redacted(node):
+    run = await node.run(response=f"with {SECRET[:9]}\n[ 12 characters left out]\nend")
+    await node.redact(runs=[run])
+    assert "hunter" not in node.rows()
+
+
+async def test_the_workflow_run_that_quotes_a_step_is_redacted_with_it(node):
+    step = {"type": "job", "config": {"job": "shop/load"}}
+    await node.run("first")
+    await node.post("workflows", {"name": "flow", "namespace": "shop", "nodes": {"a": step}})
+    for selection in ("jobs", "runs"):
+        flow = (await node.post("jobs/shop/flow/trigger"))["id"]
+        advance(node.door)
+        (inner,) = [run.id for run in node.door.store.view.open_executions() if run.part]
+        node.end(inner, LEAK)
+        advance(node.door)
+        assert node.door.store.view.execution(flow) is None
+        chosen = {"jobs": ["shop/load"]} if selection == "jobs" else {"runs": [flow]}
+        assert (await node.redact(**chosen))["runs"] == 2
+        assert "hunter" not in node.rows() + node.state() + node.log(inner)
+
+
+async def test_a_log_that_arrives_later_is_redacted(node):
+    run = await node.run(response="", report=AttemptReport(log=LogSummary(size_bytes=9)))
+    piece = node.logs.piece(LogId(run, 1), 0, 1000)
+    node.logs.delete(piece.log)
+    assert (await node.redact(runs=[run]))["unread_logs"] == 1
+    node.logs.receive(piece)
+    await node.door.context.get(RedactionApplier).apply(*node.door.store.view.redactions())
+    assert SECRET not in node.log(run)
+
+
+async def test_runs_that_are_only_in_cold_storage_are_redacted(node, tmp_path):
+    run, context, history = await node.run(), node.door.context, node.door.history
+    storage = Storage(StorageLocation(path=str(tmp_path / "cold")), tmp_path)
+    depot = Depot(
+        "old",
+        history,
+        leads=lambda: True,
+        clock=context.clock,
+        settled=ClockStability(tmp_path / "settled.json"),
+        ended=threading.Event(),
+    )
+    depot.storage = storage
+    history.cold_storage.fetch = lambda _, name, path: depot.fetch(name, path)
+
+    def maintain():
+        depot.move(context.clock.now_us() + DAY_US)
+        depot.rewrite({}, open_redactions(context))
+        maintain_cold_logs(context, storage, 1 << 60)
+        for day in history.cold_storage.days().values():
+            delete_local_runs(history, day)
+        for _ in range(2):  # a replaced file is deleted on the second pass
+            depot._tidied_us = None
+            depot.delete_orphans()
+        with duckdb.connect() as db:
+            files = map(str, (tmp_path / "cold").rglob("*.parquet"))
+            rows = [db.execute("FROM read_parquet(?)", [file]).fetchall() for file in files]
+        with LogReader((tmp_path / "cold" / "logs" / f"{run}.1.log.zst").open("rb")) as reader:
+            return ["hunter" in str(found) for found in (*rows, [*reader.read(0, 100)])]
+
+    assert await asyncio.to_thread(maintain) == [True] * 3
+    assert (await node.redact(runs=[run]))["runs"] == 1
+    assert await asyncio.to_thread(maintain) == [False] * 3
+
+
+@pytest.mark.parametrize(
+    ("fields", "status"),
+    [
+        ({}, 400),
+        ({"runs": ["exe_unknown"]}, 404),
+        ({"jobs": ["shop/unknown"]}, 404),
+        ({"namespaces": ["unknown"]}, 404),
+        ({"jobs": ["shop/load"], "since": "soon"}, 400),
+        ({"jobs": ["shop/load"], "text": " ab "}, 400),
+        ({"jobs": ["shop/load"], "text": [SECRET]}, 400),
+        ({"jobs": ["shop/load"], "text": SECRET * 2000}, 400),
+    ],
+)
+async def test_a_refusal_does_not_quote_the_text(node, fields, status):
+    await node.run()
+    assert SECRET not in await node.post("audit/redact", {"text": SECRET} | fields, status)
+
+
+async def test_too_many_runs_are_refused(node, monkeypatch):
+    runs = [await node.run(), await node.run()]
+    monkeypatch.setattr(limits, "REDACTED_RUNS", limits.REDACTED_RUNS._replace(maximum=1))
+    await node.post("audit/redact", {"text": SECRET, "jobs": ["shop/load"]}, 400)
+    assert [*map(node.log, runs)] == [LEAK, LEAK]
+
+
+async def test_erasure_changes_output_only_in_chosen_runs_without_a_hold(node):
+    line = "max retries: locked by max in /srv/max, not maximum"
+    report = AttemptReport(cause_line=line).with_values([("rows.max", "1", ""), ("agg", "max", "")])
+    own = await node.run(line, report=report)
+    others = [await node.run(line, job, report=report) for job in ("zebra/load", "other/load")]
+    node.open_incident(others[0], line)
+    await node.post("holds", {"name": "case", "namespaces": ["zebra"]})
+    before = [(node.rows(run), node.log(run)) for run in others]
+    request = {"person": "max", "namespaces": ["shop", "zebra"]}
+    preview = (await node.post("audit/erase", request | {"dry_run": True}))["output"]
+    assert ([job["job"] for job in preview["jobs"]], preview["held_runs"]) == (["shop/load"], 1)
+    assert (node.log(own), node.door.store.view.erased_names()) == (line, {})
+
+    person = (await node.post("audit/erase", request))["person"]
+    assert node.log(own) == f"{person} retries: locked by {person} in /srv/{person}, not maximum"
+    assert "max" not in node.rows(own).replace("maximum", "")
+    node.door.history.forget({person: "max"})  # as after a restore
+    assert [(node.rows(run), node.log(run)) for run in others] == before
+    assert node.door.store.view.incidents()[0].cause == line
