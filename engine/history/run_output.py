@@ -73,9 +73,13 @@ def changed_rows(
         return _in_json(text, name, replacer) if name in json_names else replacer.replace(text)
 
     texts = ", ".join(f'"{name}"::VARCHAR' for name in names)
+    escaped = (msgspec.json.encode(text)[1:-1].decode() for text in replacer.literals)
+    literals = [*{*replacer.literals, *escaped}]
+    may_match = " OR ".join(f"contains(concat({texts}), ?)" for _ in literals) or "true"
     db.execute(
         f"SELECT rowid, {run_sql} AS run, recorded_at::DATE::VARCHAR, {texts} "  # noqa: S608  # trusted SQL
-        f"FROM {source} WHERE run IN {_CHOSEN}"
+        f"FROM {source} WHERE run IN {_CHOSEN} AND ({may_match})",
+        literals,
     )
     while rows := db.fetchmany(PAGE_ROWS):
         for row_id, run, day, *values in rows:

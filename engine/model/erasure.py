@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import dataclasses
 import re
+from collections.abc import Sequence
 from enum import Enum
 from typing import Any, Final, TypeVar
 
 import msgspec
 
 from engine.model.resource import Resource
+from engine.model.runs.redaction import Replacer
 
 PEOPLE: Final = frozenset({"by", "actor", "initiator", "owner", "approvers", "members", "people"})
 """Fields that hold names of people, in addition to every field that ends in `_by`."""
@@ -50,7 +52,10 @@ IDENTIFIERS: Final = frozenset(
 NOT_ERASED: Final = (
     "backups, retention archives, written reports, downloaded exports and server logs",
     "the Raft log on each node, until it is compacted",
-    "the name itself in the replicated state for 30 days, so that nodes that are down erase it",
+    (
+        "the name itself in the replicated state for 30 days, so that nodes that are down erase "
+        "it, and for as long as held runs remain to be erased"
+    ),
     "responses to recent requests and the recent events in memory, until newer ones replace them",
     (
         "cold storage, for about two hours after the leader has rewritten it, or while it is "
@@ -58,7 +63,8 @@ NOT_ERASED: Final = (
     ),
     "unused disk space, including that inside the history file, until it is overwritten",
     "definitions of jobs and resources, such as names, descriptions, tags and requests",
-    "logs, responses, causes and outputs of runs that were not chosen, are held or are unfinished",
+    "the output of held runs, and of runs in other namespaces or that were not chosen",
+    "the output of the other runs, until they have ended and each node has rewritten its copy",
     "inputs of runs, open drafts, request bins, and other mentions in events",
     "refused calls of the last hour that other nodes had not recorded yet: erase again later",
     "messages that were already sent, and other regions or clusters: erase the person there too",
@@ -70,6 +76,23 @@ T = TypeVar("T")
 def names_people(field: str) -> bool:
     """Return whether a field or column holds names of people."""
     return field in PEOPLE or field.endswith("_by")
+
+
+def name_replacer(names: Sequence[str], pseudonym: str) -> Replacer:
+    """Return what replaces names in output where they are words, also in paths and addresses."""
+    word = _word_in_output(names)
+
+    def find(text: str) -> list[tuple[int, int]]:
+        if not any(name in text for name in names):
+            return []
+        return [(match.end(1), match.end()) for match in word.finditer(text)]
+
+    return Replacer(find, pseudonym, names)
+
+
+def _word_in_output(names: Sequence[str]) -> re.Pattern[str]:
+    choices = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    return re.compile(rf"(\x1b\[[0-9;]*m|(?<!\w))(?:{choices})(?!\w)")
 
 
 class Eraser:
@@ -94,7 +117,7 @@ class Eraser:
         self.escaped = msgspec.json.encode(name)[1:-1]
         word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
         self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
-        self._log_word = re.compile(rf"(\x1b\[[0-9;]*m|(?<!\w)){re.escape(name)}(?!\w)")
+        self._log_word = _word_in_output([name])
         # Matches the phrases with which Chronos names people in reasons and errors.
         self._phrase = re.compile(
             rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"
@@ -103,12 +126,6 @@ class Eraser:
             rf"\b((?:cancelled|paused|disabled|deleted) by |its owner ){word}"
             rf"|(?<!\S){word}(?= did not approve)"
         )
-
-    def find_in_output(self, text: str) -> list[tuple[int, int]]:
-        """Return the spans of the name as a word, also inside paths and addresses."""
-        if self.name not in text:
-            return []
-        return [(match.end(1), match.end()) for match in self._log_word.finditer(text)]
 
     def is_mentioned(self, text: str) -> bool:
         """Return whether the person's name appears as a whole word in a text."""

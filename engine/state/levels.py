@@ -137,7 +137,6 @@ class Rules:
 
         # Not released yet.
         self.checks_backup_locations: Final = level >= 7
-        self.erasure_spares_output: Final = level >= 7
         self.hands_over_commands: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
         self.restarts_on_request: Final = level >= 7

@@ -29,7 +29,7 @@ from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import Resource
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
-from engine.model.runs.redaction import Redaction
+from engine.model.runs.redaction import ErasureScope, Redaction
 from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
@@ -121,6 +121,7 @@ class State:
         identities: the single sign-on bindings and last known groups of callers, by name.
         people: each user's pseudonym in the audit log, by name.
         erased: recently erased names, by pseudonym.
+        erasure_scopes: the scopes of recent erasures, and of those that left held runs, by name.
         redactions: recent replacements of a text in the output of runs, oldest first.
         audit_head: the latest signed head of the audit log.
         audit_signed: the index of the log entry that recorded that signature.
@@ -189,6 +190,7 @@ class State:
     circuits: dict[str, Circuit] = field(default_factory=dict)
     people: dict[str, str] = field(default_factory=dict)
     erased: dict[str, Erased] = field(default_factory=dict)
+    erasure_scopes: dict[str, ErasureScope] = field(default_factory=dict)
     redactions: tuple[Redaction, ...] = ()
     audit_head: AuditHead | None = None
     audit_signed: int = 0

@@ -52,6 +52,7 @@ from engine.guard.visibility import visibility_of
 from engine.history.audit.queries import AuditFilter, audit_record_pages, latest_audit_records
 from engine.history.audit.tree import AuditPosition
 from engine.model.kinds import KINDS
+from engine.model.runs.redaction import ErasureScope
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.record import BLOCK, ERASURE, RESOLUTION
 from engine.state.messages import audit as commands
@@ -364,17 +365,14 @@ async def prove_consistency(
 @needs("admin:users")
 async def redact_text(request: Request) -> Reply[TextRedacted]:
     """Replace a text with *** in the logs and other output of chosen runs, except held ones."""
-    from app.features.audit.redaction_writes import NOT_REDACTED, RedactionRequest  # rarely used
+    from app.features.audit.redaction_writes import NOT_REDACTED, redact_secret  # rarely used
     from engine.dispatch.secrets.secret_matcher import SECRET_MIN  # rarely used
 
     body = await read_model(request, RedactText)
     limits.REDACTED_TEXT.check(len(body.text), "text")
     if len(body.text.strip()) < SECRET_MIN:
         raise invalid("text", "is too short", f"give at least {SECRET_MIN} characters")
-    redaction = RedactionRequest(node_services(request), actor_of(request), body.text)
-    output = await redaction.preview(body)
-    if not body.dry_run:
-        await redaction.carry_out()
+    output = await redact_secret(node_services(request), actor_of(request), body)
     return answer({"output": output, "remains": list(NOT_REDACTED)})
 
 
@@ -387,9 +385,11 @@ async def redact_text(request: Request) -> Reply[TextRedacted]:
 async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
     """Erase a former user's name and addresses, and those of their API keys, from the audit.
 
-    The name is replaced in logs and other output only for the chosen runs, except held ones.
+    The name is also replaced in logs and other output, except those of held runs. Unless runs are
+    chosen, that covers the namespaces in which the person acted or had a role, or all namespaces
+    for an email address or the name of a key.
     """
-    from app.features.audit.redaction_writes import RedactionRequest  # rarely used
+    from app.features.audit.output_erasure import OutputErasure  # rarely used
     from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import NOT_ERASED  # rarely used
 
@@ -416,15 +416,14 @@ async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
         _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(KEY_NAME_PREFIX)}")
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
     matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
-    redaction, output, person = RedactionRequest(services, actor, name), None, commands.PSEUDONYM
-    if body.runs or body.jobs or body.namespaces or body.since or body.until:
-        output = await redaction.preview(body, person)
+    erasure, person = OutputErasure(services, actor, body), commands.PSEUDONYM
+    output = await erasure.plan(deleted_keys)
     if not body.dry_run:
-        person = await _erase(services, name, actor, key)
+        person = await _erase(services, name, erasure.scope, actor, key)
         for key_name in deleted_keys:  # keys that still exist have a new owner
             part = sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
-            await _erase(services, key_name, actor, part)
-        await redaction.carry_out(person)
+            await _erase(services, key_name, erasure.scope and ErasureScope(), actor, part)
+        await erasure.carry_out(person)
     return answer(
         {
             "person": person,
@@ -436,7 +435,9 @@ async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
     )
 
 
-async def _erase(services: Services, name: str, actor: str, request_id: str) -> str:
+async def _erase(
+    services: Services, name: str, scope: ErasureScope | None, actor: str, request_id: str
+) -> str:
     """Repeat an erasure until no audit record has the name, and return the first pseudonym.
 
     An erasure changes only the records that it lists, and more may be written while it is proposed.
@@ -451,7 +452,9 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
         if person and remaining == ErasurePlan():
             return person
         part = sub_request_id(request_id, f"again {number}") if number else request_id
-        command = commands.ErasePerson(name=name, previous=previous, **remaining._asdict())
+        command = commands.ErasePerson(
+            name=name, previous=previous, scope=scope, **remaining._asdict()
+        )
         if not services.gate.proposer.is_supported(command):
             command = commands.ErasePerson(name=name)
         pseudonym = await services.gate.proposer.propose(command, actor, part)

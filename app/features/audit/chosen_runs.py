@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
@@ -22,6 +22,7 @@ from engine.history.storage.schema import EXECUTIONS, Table
 from engine.history.store import History
 from engine.logs.rewriting import find_example
 from engine.logs.store import LogId
+from engine.model.runs.execution import Execution
 from engine.model.runs.redaction import Replacer
 from engine.model.workflows.workflow import workflow_id
 
@@ -48,6 +49,10 @@ SELECT chosen.*, coalesce(logs.attempts, []) FROM temp.chosen LEFT JOIN (
 ) AS logs USING (id)
 """
 """The fields of `ChosenRun`. An attempt that was cut short may have a log, but reports no size."""
+_INCIDENTS: Final = """
+SELECT execution_id, list(DISTINCT id) FROM incidents
+WHERE execution_id IN (SELECT id FROM temp.chosen) GROUP BY execution_id
+"""
 
 
 class Selection(NamedTuple):
@@ -61,7 +66,7 @@ class Selection(NamedTuple):
 
 
 class ChosenRun(NamedTuple):
-    """A finished run. `since_us` precedes its rows, and `logged` are its attempts with a log."""
+    """A run. `since_us` precedes its rows, and `logged` are its attempts with a log."""
 
     id: ExecutionId
     job_id: JobId
@@ -73,9 +78,13 @@ class ChosenRun(NamedTuple):
     is_held: bool
     logged: list[int]
 
+    @property
+    def namespace(self) -> str:
+        return self.job.partition("/")[0]
+
 
 class Match(NamedTuple):
-    """A run that contains the text, or has logs that this node cannot read and that may."""
+    """A run that contains the text, or has logs that were not read and that may."""
 
     run: ChosenRun
     example: str
@@ -85,23 +94,33 @@ class Match(NamedTuple):
 
 @dataclass
 class SearchResult:
-    """The runs to change, their incidents, and the numbers of the runs that cannot be changed."""
+    """The runs that match, held or not, and those that cannot be searched until they have ended.
+
+    `incidents` has the IDs of the incidents that quote each matching run.
+    """
 
     matches: list[Match] = field(default_factory=list)
-    incidents: set[str] = field(default_factory=set)
-    held_runs: int = 0
-    unfinished_runs: int = 0
+    unfinished: list[ChosenRun] = field(default_factory=list)
+    incidents: dict[ExecutionId, list[str]] = field(default_factory=dict)
 
 
-def search(node: NodeContext, selection: Selection, replacer: Replacer) -> SearchResult:
-    """Search the rows and logs of the selected runs.
+def search(
+    node: NodeContext,
+    selection: Selection,
+    replacer: Replacer,
+    *,
+    is_limited: bool,
+    read_us: int = FOREVER_US,
+) -> SearchResult:
+    """Search the rows and logs of the selected runs. After `read_us`, logs count as unread.
 
     Raises:
         Refusal: NOT_FOUND for a run or namespace that has no record.
-        LimitExceeded: too many runs match.
+        LimitExceeded: too many runs match, and the search `is_limited`.
         NotReady: the legal holds cannot be evaluated, or cold storage cannot be read.
     """
     history, result = node.history, SearchResult()
+    deadline_us = node.clock.monotonic_us() + read_us
     open_runs = node.view.open_executions()
     held = history.held()  # this waits until the history has the runs that are no longer open
     with history.cursor() as db:
@@ -114,31 +133,49 @@ def search(node: NodeContext, selection: Selection, replacer: Replacer) -> Searc
         for unknown in sorted({*selection.runs} - {run for (run,) in known} - {*open_ids}):
             raise not_found("runs", unknown, "give the ID of a run that started in the period")
         # A workflow that is still running keeps the output of its steps, and records it again.
-        unfinished = f"DELETE FROM temp.chosen WHERE id IN ({_STEPS})"  # noqa: S608  # constants
-        result.unfinished_runs = db.execute(unfinished, {"runs": open_ids}).fetchall()[0][0]
-        examples = _search_rows(history, db, replacer)
+        steps = {run for (run,) in db.execute(_STEPS, {"runs": open_ids}).fetchall()}
+        examples = _search_rows(history, db, replacer, is_limited)
+        changed = 0
         db.execute(_CHOSEN)
         while rows := db.fetchmany(PAGE_ROWS):
             for run in map(ChosenRun._make, rows):
-                match = _search_logs(node, run, replacer, examples.get(run.id, ""))
+                if run.id in steps:
+                    result.unfinished.append(run)
+                    continue
+                match = Match(run, examples.get(run.id, ""), 0, len(run.logged))
+                if node.clock.monotonic_us() < deadline_us:
+                    match = _search_logs(node, run, replacer, match.example)
                 if match.example or match.unread_logs:
-                    if run.is_held:
-                        result.held_runs += 1
-                    else:
-                        result.matches.append(match)
-            limits.REDACTED_RUNS.check(len(result.matches), "runs")
-        incidents = db.execute(
-            "SELECT id FROM incidents WHERE execution_id IN (SELECT unnest(string_split(?, ',')))",
-            [",".join(match.run.id for match in result.matches) or "none"],
-        ).fetchall()
-    result.incidents = {incident for (incident,) in incidents}
-    for open_run in open_runs:
-        job = node.view.job(workflow_id(open_run.job_id))
-        is_named = job and (job.id in selection.jobs or job.namespace in selection.namespaces)
-        has_started = selection.since_us <= open_run.started_us < selection.until_us
-        if open_run.id in selection.runs or (is_named and open_run.started_us and has_started):
-            result.unfinished_runs += 1
+                    result.matches.append(match)
+                    changed += not run.is_held
+            if is_limited:
+                limits.REDACTED_RUNS.check(changed, "runs")
+        result.incidents = dict(db.execute(_INCIDENTS).fetchall())
+    result.unfinished += _selected_open_runs(node, open_runs, selection, held)
     return result
+
+
+def _selected_open_runs(
+    node: NodeContext, runs: Iterable[Execution], selection: Selection, held: LegalHoldScope
+) -> Iterator[ChosenRun]:
+    for run in runs:
+        job = node.view.job(workflow_id(run.job_id))
+        is_named = job and (job.id in selection.jobs or job.namespace in selection.namespaces)
+        has_started = run.started_us and selection.since_us <= run.started_us < selection.until_us
+        if run.id in selection.runs or (is_named and has_started):
+            name = f"{job.namespace}/{job.name}" if job else ""
+            is_held = run.id in held.runs or bool({workflow_id(run.job_id), name} & held.jobs)
+            yield ChosenRun(
+                id=run.id,
+                job_id=run.job_id,
+                job=name,
+                fire_us=run.scheduled_us,
+                since_us=run.started_us,
+                attempts=run.attempt,
+                is_command=False,
+                is_held=is_held or bool(job and job.namespace in held.namespaces),
+                logged=[],
+            )
 
 
 def _namespaces(db: duckdb.DuckDBPyConnection, patterns: list[str]) -> list[str]:
@@ -156,7 +193,7 @@ def _choose(
 ) -> None:
     """Create the temporary table `chosen`, with the selected runs that have finished."""
     values = held.values | selection._asdict()
-    values |= {"since": selection.since_us, "until": selection.until_us}
+    values |= {"since": selection.since_us, "until": selection.until_us, "open_runs": [*held.runs]}
 
     def execute(statement: str, source: str, condition: str) -> int:
         query = f"""
@@ -199,7 +236,7 @@ def _cold_rows(
 
 
 def _search_rows(
-    history: History, db: duckdb.DuckDBPyConnection, replacer: Replacer
+    history: History, db: duckdb.DuckDBPyConnection, replacer: Replacer, is_limited: bool
 ) -> dict[ExecutionId, str]:
     """Return an example for each chosen run that has the text in a row."""
     examples: dict[ExecutionId, str] = {}
@@ -211,7 +248,8 @@ def _search_rows(
     def search_in(table: Table, source: str) -> None:
         for row in changed_rows(db, table, source, replacer):
             examples.setdefault(row.run, row.example or replacer.replacement)
-            limits.REDACTED_RUNS.check(len(examples) - held_count, "runs")
+            if is_limited:
+                limits.REDACTED_RUNS.check(len(examples) - held_count, "runs")
 
     for table in OUTPUT_COLUMNS:
         search_in(table, table.name)

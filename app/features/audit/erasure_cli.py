@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Final
 
@@ -48,9 +49,10 @@ def erase(
     until: Until = "",
     dry_run: DryRun = False,
 ) -> None:
-    """Replace a person's name in the audit log, and in the output of chosen runs, with a pseudonym.
+    """Replace a person's name in the audit log, and in the output of runs, with a pseudonym.
 
-    The output lists the locations where the name may remain.
+    Unless you choose runs, this covers the namespaces in which the person acted or had a role. An
+    email address is replaced in all of them. The output lists where the name may remain.
     """
     request: types.ErasePerson = {"person": person}
     if run or job or namespace or since or until:  # an earlier release rejects these fields
@@ -76,6 +78,9 @@ def erase(
         write(f"Also {'to be ' if dry_run else ''}erased: {', '.join(keys)}")
     if output := done.get("output"):
         write("\n".join(_describe(output, dry_run)))
+        if count := output["unfinished_runs"]:
+            write(f"Changed when they end: {counted(count, 'unfinished run')}.")
+        _list_other_namespaces(person, output["other_namespaces"])
     _list_remains("name", done.get("remains", []))
 
 
@@ -107,6 +112,8 @@ def redact(
         done = client.audit.redact_text(request)
     output = done["output"]
     write("\n".join(_describe(output, dry_run)))
+    if count := output["unfinished_runs"]:
+        write(f"Left out: {counted(count, 'unfinished run')}. Repeat this once they have ended.")
     _list_remains("text", done["remains"])
     if not dry_run and (output["held_runs"] or output["unfinished_runs"]):
         refuse("some of the chosen runs were left out, so the text may still be readable")
@@ -118,11 +125,18 @@ def _describe(output: types.OutputChanges, is_preview: bool) -> Iterator[str]:
     if output["jobs"]:
         yield from rows(output["jobs"], ("job", "runs", "logs", "example"), whole=("example",))
     if count := output["unread_logs"]:
-        yield f"Not on this node, and changed wherever a copy exists: {counted(count, 'log')}."
+        yield f"Not searched, but changed wherever a copy exists: {counted(count, 'log')}."
     if count := output["held_runs"]:
-        yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it to change them."
-    if count := output["unfinished_runs"]:
-        yield f"Left out: {counted(count, 'unfinished run')}. Repeat this once they have ended."
+        yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it, and repeat this."
+
+
+def _list_other_namespaces(person: str, others: list[types.UnchangedNamespace]) -> None:
+    if others:
+        write(f"Left unchanged, because {person} never acted or had a role there:")
+        write("\n".join(rows(others, ("namespace", "runs", "held_runs", "unread_logs"))))
+        flags = (part for other in others for part in ("--namespace", other["namespace"]))
+        command = shlex.join(["chronosctl", "access", "audit", "erase", person, *flags])
+        write(f"To change the runs that are not held, try this with --dry-run first:\n  {command}")
 
 
 def _list_remains(subject: str, locations: list[str]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from starlette.concurrency import run_in_threadpool
@@ -9,13 +10,15 @@ from starlette.concurrency import run_in_threadpool
 from app.api.deps import instant
 from app.api.job_lookup import find_job_id
 from app.api.problems import Refusal, invalid
-from app.features.audit.chosen_runs import SearchResult, Selection, search
-from app.features.audit.schemas import ChangedJob, ChosenRuns, OutputChanges
+from app.features.audit.chosen_runs import ChosenRun, Match, Selection, search
+from app.features.audit.schemas import ChangedJob, ChosenRuns, OutputChanges, RedactText
 from app.features.logs.redaction import LABEL, RedactionApplier, replacer_of
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import FOREVER_US
-from engine.core.ids import new_request_id
+from engine.core.ids import ExecutionId, new_request_id
+from engine.guard.caller import access_of
+from engine.guard.need import Need
 from engine.model.runs.log_text import plain_line
 from engine.model.runs.redaction import Redaction
 from engine.state.messages.audit import RedactRuns
@@ -34,35 +37,38 @@ NOT_REDACTED: Final = (
 """The locations from which a redaction does not remove a text."""
 
 
-class RedactionRequest:
-    """One administrator's request to replace a text. Call `preview`, and then `carry_out`."""
+class Redactor:
+    """The steps of one administrator's request to change the output of runs."""
 
-    def __init__(self, services: Services, actor: str, text: str):
+    def __init__(self, services: Services, actor: str):
         self._services = services
         self._node = services.context
+        self._proposer = services.gate.proposer
         self._actor = actor
-        self._text = text
-        self._holds: list[object] = []
-        self._found = SearchResult()
-
-    async def preview(self, chosen: ChosenRuns, pseudonym: str = "") -> OutputChanges:
-        """Find the runs to change. With a pseudonym, the text is a name and not a secret."""
-        proposer = self._services.gate.proposer
-        command = RedactRuns(redaction=Redaction(runs={}, since_us=0, sealed=""))
-        proposer.check(command, self._actor)  # the preview quotes logs
-        if not proposer.is_supported(command):
-            raise Refusal("CONFLICT", f"{command.FEATURE} needs all nodes to be upgraded first")
-        selection = await self._selection(chosen)
-        await proposer.barrier()
         self._holds = self._current_holds()
-        replacer = replacer_of(self._text, pseudonym)
-        self._found = await run_in_threadpool(search, self._node, selection, replacer)
-        return _summary(self._found)
+        self._proposed: set[str] = set()
 
     def _current_holds(self) -> list[object]:
         return [hold.body for hold in self._node.view.resources(HOLD)]
 
-    async def _selection(self, chosen: ChosenRuns) -> Selection:
+    @property
+    def is_supported(self) -> bool:
+        command = RedactRuns(redaction=Redaction(runs={}, since_us=0, sealed=""))
+        return self._proposer.is_supported(command)
+
+    @property
+    def may_read_output(self) -> bool:
+        return access_of(self._actor).permits(Need("execution:read"), self._actor)
+
+    def check_support(self) -> None:
+        if not self.is_supported:
+            message = "previewing or choosing the runs to change needs all nodes to be upgraded"
+            raise Refusal("CONFLICT", message)
+
+    async def selection(self, chosen: ChosenRuns) -> Selection:
+        """Validate a choice of runs, and that the caller may search them."""
+        if not self.may_read_output:
+            raise Refusal("FORBIDDEN", "choosing runs needs execution:read in the whole cluster")
         if not (chosen.runs or chosen.jobs or chosen.namespaces):
             raise invalid("runs", "no run is chosen", "give runs, jobs or namespaces")
         names = len(chosen.runs) + len(chosen.jobs) + len(chosen.namespaces)
@@ -75,48 +81,74 @@ class RedactionRequest:
             instant(chosen.until, "until") if chosen.until else FOREVER_US,
         )
 
-    async def carry_out(self, pseudonym: str = "") -> None:
-        """Have all nodes change the runs that the preview found, and wait until this one has."""
-        node, runs = self._node, [match.run for match in self._found.matches]
-        if not runs:
-            return
-        await node.keyring.ready()
-        redaction = Redaction(
-            runs={run.id: run.attempts for run in runs},
-            since_us=min(run.since_us for run in runs),
-            sealed=node.keyring.seal(self._text, LABEL),
-            pseudonym=pseudonym,
-        )
-        quotations = await run_in_threadpool(
-            node.view.find_quotations,
-            replacer_of(self._text, pseudonym).replace,
-            {run.id: (run.job_id, run.fire_us) for run in runs},
-            self._found.incidents,
-        )
-        proposer = self._services.gate.proposer
-        await proposer.barrier()
-        if self._current_holds() != self._holds:
-            raise Refusal("CONFLICT", "a legal hold changed during the search; try again")
-        # An idempotency key would put a hash of the text into the log. A repeat does no harm.
-        command = RedactRuns(redaction=redaction, quotations=quotations)
-        await proposer.propose(command, self._actor, new_request_id())
-        for recorded in node.view.redactions():
-            if recorded.sealed == redaction.sealed:
-                await node.get(RedactionApplier).apply(recorded)
+    async def propose(
+        self,
+        text: str,
+        pseudonym: str,
+        runs: Sequence[ChosenRun],
+        incidents: dict[ExecutionId, list[str]],
+    ) -> None:
+        """Have all nodes replace the text of a `Redaction` in some runs, in batches."""
+        node, size = self._node, int(limits.REDACTED_RUNS.maximum)
+        for start in range(0, len(runs), size):
+            batch = runs[start : start + size]
+            await node.keyring.ready()
+            redaction = Redaction(
+                runs={run.id: run.attempts for run in batch},
+                since_us=min(run.since_us for run in batch),
+                sealed=node.keyring.seal(text, LABEL),
+                pseudonym=pseudonym,
+            )
+            quotations = await run_in_threadpool(
+                node.view.find_quotations,
+                replacer_of(text, pseudonym).replace,
+                {run.id: (run.job_id, run.fire_us) for run in batch},
+                {incident for run in batch for incident in incidents.get(run.id, ())},
+            )
+            await self._proposer.barrier()
+            if self._current_holds() != self._holds:
+                raise Refusal("CONFLICT", "a legal hold changed during the search; try again")
+            # An idempotency key would put a hash of the text into the log. A repeat does no harm.
+            command = RedactRuns(redaction=redaction, quotations=quotations)
+            await self._proposer.propose(command, self._actor, new_request_id())
+            self._proposed.add(redaction.sealed)
+
+    async def apply(self) -> None:
+        """Apply what was proposed to this node, without waiting for its background task."""
+        for redaction in self._node.view.redactions():
+            if redaction.sealed in self._proposed:
+                await self._node.get(RedactionApplier).apply(redaction)
 
 
-def _summary(found: SearchResult) -> OutputChanges:
+async def redact_secret(services: Services, actor: str, request: RedactText) -> OutputChanges:
+    """Replace a text in the chosen runs that have ended and are not held, or preview that."""
+    redactor = Redactor(services, actor)
+    redactor.check_support()
+    selection, replacer = await redactor.selection(request), replacer_of(request.text, "")
+    found = await run_in_threadpool(search, services.context, selection, replacer, is_limited=True)
+    if not request.dry_run:
+        runs = [match.run for match in found.matches if not match.run.is_held]
+        await redactor.propose(request.text, "", runs, found.incidents)
+        await redactor.apply()
+    return summarize(found.matches, found.unfinished)
+
+
+def summarize(matches: Sequence[Match], unfinished: Sequence[ChosenRun]) -> OutputChanges:
+    """Count the runs that change by job, and those that are held or unfinished."""
     jobs: dict[str, ChangedJob] = {}
-    for run, example, logs, _ in found.matches:
+    changed = [match for match in matches if not match.run.is_held]
+    for run, example, logs, _ in changed:
         if example:
-            line = plain_line(example).encode(errors="replace").decode()
-            job = jobs.setdefault(run.job, {"job": run.job, "runs": 0, "logs": 0, "example": line})
-            job["runs"] += 1
-            job["logs"] += logs
+            if run.job not in jobs:
+                line = plain_line(example).encode(errors="replace").decode()
+                jobs[run.job] = {"job": run.job, "runs": 0, "logs": 0, "example": line}
+            jobs[run.job]["runs"] += 1
+            jobs[run.job]["logs"] += logs
+    unfinished_held = sum(run.is_held for run in unfinished)
     return {
         "runs": sum(job["runs"] for job in jobs.values()),
         "jobs": [jobs[name] for name in sorted(jobs)],
-        "unread_logs": sum(match.unread_logs for match in found.matches),
-        "held_runs": found.held_runs,
-        "unfinished_runs": found.unfinished_runs,
+        "unread_logs": sum(match.unread_logs for match in changed),
+        "held_runs": len(matches) - len(changed) + unfinished_held,
+        "unfinished_runs": len(unfinished) - unfinished_held,
     }

@@ -136,11 +136,31 @@ class OutputChanges(ResponseModel):
     """Number of runs in which the text was found and is replaced."""
     jobs: list[ChangedJob]
     unread_logs: int
-    """Number of logs that this node does not have. They are changed wherever a copy exists."""
+    """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
     held_runs: int
     """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
     unfinished_runs: int
-    """Number of runs that were not searched, because they or their workflow have not ended."""
+    """Number of runs that were not searched, because they or their workflow have not ended. A
+    redaction leaves them out, and an erasure changes them when they end."""
+
+
+class UnchangedNamespace(ResponseModel):
+    """A namespace that an erasure leaves unchanged, since the person had no part in it."""
+
+    namespace: str
+    runs: int
+    """Number of runs whose output contains the name as a word."""
+    held_runs: int
+    """How many of those are under a legal hold."""
+    unread_logs: int
+    """Number of logs that this node lacks or had no time to read, which may contain the name."""
+
+
+class ErasedOutput(OutputChanges):
+    """What an erasure changes in the output of runs. `jobs` needs `execution:read`."""
+
+    other_namespaces: list[UnchangedNamespace]
+    """Where the name stays. To erase it there too, repeat the request with `namespaces`."""
 
 
 class RedactText(ChosenRuns):
@@ -159,7 +179,7 @@ class TextRedacted(ResponseModel):
 
 
 class ErasePerson(ChosenRuns):
-    """A request to erase a person's identity from the audit log and the output of chosen runs."""
+    """A request to erase a person's identity from the audit log and the output of runs."""
 
     person: str
     """The person's name, as it appears in the audit log."""
@@ -176,8 +196,8 @@ class PersonErased(ResponseModel):
     """The person's deleted API keys, whose names were also erased."""
     remains: list[str]
     """Locations where the person's name may still appear."""
-    output: OutputChanges | None
-    """What changes in the output of runs. Null if none were chosen."""
+    output: ErasedOutput | None
+    """What changes in the output of runs. Null until all nodes are upgraded."""
 
 
 class AuditVerdict(ResponseModel):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from app.features.backups.storage import Storage
 from app.features.logs.recorded_runs import known_runs, without_run
@@ -12,6 +12,8 @@ from engine.core.ids import Instant
 from engine.history.retention.requests import read_deletions
 from engine.logs.rewriting import redact_file
 from engine.logs.store import COLD_FOLDER, SUFFIX, LogFile, LogId
+from engine.model.erasure import name_replacer
+from engine.model.runs.redaction import Replacer
 
 
 def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
@@ -65,16 +67,21 @@ def _deletes_runs(node: NodeContext) -> bool:
 def _redact(
     node: NodeContext, storage: Storage, logs: set[LogId], files: Mapping[str, int]
 ) -> None:
-    """Apply recent redactions to the stored logs. A file marks each as done."""
-    for redaction, replacer in open_redactions(node):
-        # The index alone could be that of an entry from before a restore.
-        marker = f"{COLD_FOLDER}/redacted-{redaction.index}-{redaction.at}"
-        if marker not in files:
-            for log in logs.intersection(logs_of(redaction)):
+    """Apply recent redactions and erasures to the stored logs. A file marks each as done."""
+
+    def apply(marker: str, chosen: Iterable[LogId], replacer: Replacer) -> None:
+        if f"{COLD_FOLDER}/{marker}" not in files:
+            for log in logs.intersection(chosen):
                 with storage.local(_name(log)) as path:
                     if redact_file(path, replacer):
                         storage.put(path, _name(log))
-            storage.touch(marker)
+            storage.touch(f"{COLD_FOLDER}/{marker}")
+
+    for person, name in node.view.names_erased_from_all_logs().items():
+        apply(f"erased-{person}", logs, name_replacer([name], person))
+    for redaction, replacer in open_redactions(node):
+        # The index alone could be that of an entry from before a restore.
+        apply(f"redacted-{redaction.index}-{redaction.at}", logs_of(redaction), replacer)
 
 
 def _name(log: LogId) -> str:

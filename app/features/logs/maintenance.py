@@ -1,4 +1,4 @@
-"""Applies retention to this node's logs, and fetches those that it has missed.
+"""Applies retention and erasure to this node's logs, and fetches those that it has missed.
 
 Each task handles one page of logs at a time, so its memory does not depend on their number.
 """
@@ -15,9 +15,13 @@ from app.features.logs.copier import LogCopier
 from app.features.logs.recorded_runs import without_run
 from app.features.logs.space import LogSpace
 from app.node.context import NodeContext
+from app.node.disk_space import is_open_log
 from engine.core.clock import HOUR_US
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
-from engine.logs.store import NO_LIMIT, LogFile
+from engine.logs.rewriting import redact_stored_log
+from engine.logs.store import NO_LIMIT, LogFile, LogId
+from engine.model.erasure import name_replacer
 
 log = structlog.get_logger(__name__)
 
@@ -28,18 +32,20 @@ OVERLAP_US: Final = HOUR_US
 
 
 class LogMaintenance:
-    """Compares new logs with the other nodes' every hour, and follows deletions."""
+    """Compares new logs with the other nodes' every hour, and follows deletions and erasures."""
 
     def __init__(self, node: NodeContext):
         self._node = node
         self._store = node.dispatch.logs
         self._applied_removals: object = None
+        self._unerased: dict[str, list[LogId]] = {}
+        """By pseudonym, the logs that were still being written when the others were erased."""
 
     async def run(self) -> None:
         clock = self._node.clock
         await self._node.get(LogSpace).has_started.wait()
         while True:
-            seen, due_us = self._node.history.removed, clock.monotonic_us() + HOUR_US
+            seen, due_us = self._changes(), clock.monotonic_us() + HOUR_US
             try:
                 await self.maintain()
             except ChronosError as error:
@@ -48,8 +54,17 @@ class LogMaintenance:
                 continue
             while clock.monotonic_us() < due_us:
                 await asyncio.sleep(POLL_S)
-                if self._node.history.removed != seen:
+                if self._changes() != seen:
                     break
+
+    def _changes(self) -> object:
+        node = self._node
+        waiting = (log for logs in self._unerased.values() for log in logs)
+        return (
+            node.history.removed,
+            [*node.view.names_erased_from_all_logs()],
+            any(not is_open_log(node.view, log) for log in waiting),
+        )
 
     async def maintain(self) -> None:
         """Do one round."""
@@ -59,6 +74,7 @@ class LogMaintenance:
         for member, url in self._node.peers.members():
             with suppress(ChronosError):  # the next round covers the same period
                 await self._fetch_missing(member.node, url)
+        await asyncio.to_thread(self._erase)
 
     async def _delete_expired(self) -> None:
         """Delete the logs whose runs are gone."""
@@ -92,3 +108,23 @@ class LogMaintenance:
         longer = [file for file in files if file.size > self._store.size(file.id)]
         unknown = {*without_run(self._node, longer)}
         return [file for file in longer if file not in unknown]
+
+    def _erase(self) -> None:
+        """Apply the erasures that have no scope. A file for each person marks it as done."""
+        store, view = self._store, self._node.view
+        for person, name in view.names_erased_from_all_logs().items():
+            marker = store.folder / f"erased-{person}"
+            if marker.exists():
+                continue
+            all_logs = (file.id for files in store.pages() for file in files)
+            waiting = []
+            for log_id in self._unerased.pop(person, all_logs):
+                if is_open_log(view, log_id):
+                    waiting.append(log_id)
+                    continue
+                with contained("log", str(log_id)):
+                    redact_stored_log(store, log_id, name_replacer([name], person))
+            if waiting:
+                self._unerased[person] = waiting
+            else:
+                marker.touch()

@@ -7,37 +7,47 @@ restored or rebuilt from a peer catches up in the same way as one that keeps run
 from __future__ import annotations
 
 import asyncio
+import json
 import re
+import threading
 from collections.abc import Iterator
+from dataclasses import dataclass, field
 from functools import partial
+from itertools import islice
 from typing import Final
 
 from app.node.context import NodeContext
+from app.node.disk_space import is_open_log
 from engine.core.clock import SECOND_US
 from engine.core.containment import contained
 from engine.core.errors import NotReady
+from engine.core.ids import ExecutionId
 from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.secret_matcher import SecretMatcher, Span, passwords_in
 from engine.history.run_output import redact_history
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import LogId
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.erasure import Eraser
+from engine.model.erasure import name_replacer
 from engine.model.runs.redaction import Redaction, Replacer
 
 LABEL: Final = "a redacted text"
 POLL_S: Final = 1.0
 RECHECK_US: Final = 30 * SECOND_US
 """How often a node looks for late copies of redacted logs, and retries what has failed."""
+RECHECK_RUNS: Final = 10_000
+"""With more redacted runs than this, the interval grows in proportion."""
+PAGE_LOGS: Final = 50
+"""The most logs that are rewritten before the task can be cancelled."""
 HISTORY_WAIT_S: Final = 30.0
 _CUT: Final = re.compile(r"…|\n\[ *\d+ characters left out\]\n")
 """Where a cause or an excerpt was shortened, possibly in the middle of a secret."""
 
 
 def replacer_of(text: str, pseudonym: str) -> Replacer:
-    """Return what replaces a name with its pseudonym, or a secret if there is no pseudonym."""
+    """Return what replaces the text of a `Redaction`: names, or a secret without a pseudonym."""
     if pseudonym:
-        return Replacer(Eraser(text, pseudonym).find_in_output, pseudonym)
+        return name_replacer(json.loads(text), pseudonym)
     matcher = SecretMatcher([text, *passwords_in(text)])
     return Replacer(partial(_find_secret, matcher), HIDDEN)
 
@@ -68,26 +78,40 @@ def logs_of(redaction: Redaction) -> Iterator[LogId]:
             yield LogId(run, attempt)
 
 
+@dataclass
+class _Progress:
+    """What this node has applied of one redaction.
+
+    Attributes:
+        open_runs: the runs that had not ended when the history was redacted; None before that.
+        sizes: the size of each log when it was last read.
+    """
+
+    open_runs: set[ExecutionId] | None = None
+    sizes: dict[LogId, int] = field(default_factory=dict)
+
+
 class RedactionApplier:
-    """Applies each redaction as soon as this node has it, and to logs that arrive later."""
+    """Applies each redaction as soon as this node has it, and to output that arrives later."""
 
     def __init__(self, node: NodeContext):
         self._node = node
-        self._lock = asyncio.Lock()
-        self._sizes: dict[int, dict[LogId, int]] = {}
-        """By the index of each redaction that the history has, the sizes of its redacted logs."""
+        self._lock = threading.Lock()
+        self._progress: dict[int, _Progress] = {}
 
     async def run(self) -> None:
         node = self._node
         while True:
-            seen, due_us = node.view.redactions(), node.clock.monotonic_us() + RECHECK_US
-            for redaction in seen:
+            redactions = node.view.redactions()
+            for redaction in redactions:
                 with contained("redaction", str(redaction.index)):
                     await self.apply(redaction)
             recent = {redaction.index for redaction in node.view.redactions()}
-            for index in self._sizes.keys() - recent:
-                del self._sizes[index]
-            while node.view.redactions() == seen and node.clock.monotonic_us() < due_us:  # noqa: ASYNC110  # the state has no event for it
+            for index in self._progress.keys() - recent:
+                del self._progress[index]
+            runs = sum(len(redaction.runs) for redaction in redactions)
+            due_us = node.clock.monotonic_us() + RECHECK_US * (1 + runs // RECHECK_RUNS)
+            while node.view.redactions() == redactions and node.clock.monotonic_us() < due_us:  # noqa: ASYNC110  # the state has no event for it
                 await asyncio.sleep(POLL_S)
 
     async def apply(self, redaction: Redaction) -> None:
@@ -96,22 +120,34 @@ class RedactionApplier:
         Raises:
             ChronosError: the history is behind, or no node has the encryption key.
         """
-        keyring = self._node.keyring
-        if keyring.is_missing_key([redaction.sealed]):
-            await keyring.fetch()
-        async with self._lock:
-            await asyncio.to_thread(self._apply, redaction, _opened(self._node, redaction))
+        node = self._node
+        if node.keyring.is_missing_key([redaction.sealed]):
+            await node.keyring.fetch()
+        replacer = _opened(node, redaction)
+        progress = self._progress.setdefault(redaction.index, _Progress())
+        await asyncio.to_thread(self._redact_history, redaction, replacer, progress)
+        logs = logs_of(redaction)
+        while node.dispatch.logs.is_in_use and (page := [*islice(logs, PAGE_LOGS)]):
+            await asyncio.to_thread(self._redact_logs, page, replacer, progress)
 
-    def _apply(self, redaction: Redaction, replacer: Replacer) -> None:
-        history, store = self._node.history, self._node.dispatch.logs
-        if redaction.index not in self._sizes:
-            if not history.wait_for(redaction.index, HISTORY_WAIT_S):
-                raise NotReady("the history has not caught up, so this node redacts it later")
-            redact_history(history, redaction, replacer)
-        sizes = self._sizes.setdefault(redaction.index, {})
-        for log in logs_of(redaction) if store.is_in_use else ():
-            with contained("log", str(log)):
+    def _redact_history(
+        self, redaction: Redaction, replacer: Replacer, progress: _Progress
+    ) -> None:
+        view, history = self._node.view, self._node.history
+        with self._lock:
+            open_runs = {run for run in redaction.runs if view.execution(run)}
+            if open_runs != progress.open_runs:
+                if not history.wait_for(view.applied_index, HISTORY_WAIT_S):
+                    raise NotReady("the history has not caught up, so this node redacts it later")
+                redact_history(history, redaction, replacer)
+                progress.open_runs = open_runs
+
+    def _redact_logs(self, logs: list[LogId], replacer: Replacer, progress: _Progress) -> None:
+        view, store = self._node.view, self._node.dispatch.logs
+        for log in logs:
+            with self._lock, contained("log", str(log)):
                 # A log that changes here has another size, and is read once more.
-                if (size := store.size(log)) != sizes.get(log, 0):
+                size = store.size(log)
+                if size != progress.sizes.get(log, 0) and not is_open_log(view, log):
                     redact_stored_log(store, log, replacer)
-                    sizes[log] = size
+                    progress.sizes[log] = size

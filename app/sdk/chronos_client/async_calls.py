@@ -148,7 +148,9 @@ class AsyncAudit(AsyncAsking):
         """Erase a former user's name and addresses, and those of their API keys, from the
         audit.
 
-        The name is replaced in logs and other output only for the chosen runs, except held ones.
+        The name is also replaced in logs and other output, except those of held runs. Unless runs
+        are chosen, that covers the namespaces in which the person acted or had a role, or all
+        namespaces for an email address or the name of a key.
         """
         result: types.PersonErased = await self._asks(
             "POST", "/api/v1/audit/erase", document=document, key=idempotency_key

@@ -3311,7 +3311,7 @@ class EncryptionKeyRotation(TypedDict):
 
 
 class ErasePerson(TypedDict):
-    """A request to erase a person's identity from the audit log and the output of chosen runs."""
+    """A request to erase a person's identity from the audit log and the output of runs."""
 
     runs: NotRequired[list[str]]
     """IDs of runs. A workflow run includes its steps."""
@@ -3327,6 +3327,24 @@ class ErasePerson(TypedDict):
     """Change nothing, and only report what would change."""
     person: str
     """The person's name, as it appears in the audit log."""
+
+
+class ErasedOutput(TypedDict):
+    """What an erasure changes in the output of runs. `jobs` needs `execution:read`."""
+
+    runs: int
+    """Number of runs in which the text was found and is replaced."""
+    jobs: list[ChangedJob]
+    unread_logs: int
+    """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
+    held_runs: int
+    """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
+    unfinished_runs: int
+    """Number of runs that were not searched, because they or their workflow have not ended. A
+    redaction leaves them out, and an erasure changes them when they end.
+    """
+    other_namespaces: list[UnchangedNamespace]
+    """Where the name stays. To erase it there too, repeat the request with `namespaces`."""
 
 
 class EventDocument(TypedDict):
@@ -6600,11 +6618,13 @@ class OutputChanges(TypedDict):
     """Number of runs in which the text was found and is replaced."""
     jobs: list[ChangedJob]
     unread_logs: int
-    """Number of logs that this node does not have. They are changed wherever a copy exists."""
+    """Number of logs that this node lacks or had no time to read. Every copy is changed too."""
     held_runs: int
     """Number of runs that may contain the text, and that a legal hold keeps unchanged."""
     unfinished_runs: int
-    """Number of runs that were not searched, because they or their workflow have not ended."""
+    """Number of runs that were not searched, because they or their workflow have not ended. A
+    redaction leaves them out, and an erasure changes them when they end.
+    """
 
 
 class Overview(TypedDict):
@@ -6788,8 +6808,8 @@ class PersonErased(TypedDict):
     """The person's deleted API keys, whose names were also erased."""
     remains: list[str]
     """Locations where the person's name may still appear."""
-    output: OutputChanges | None
-    """What changes in the output of runs. Null if none were chosen."""
+    output: ErasedOutput | None
+    """What changes in the output of runs. Null until all nodes are upgraded."""
 
 
 class PlacedJob(TypedDict):
@@ -11554,6 +11574,18 @@ class ConvertedCapture(TypedDict):
     """The result as a document that can be applied, if the requested form is a document."""
     left_out: list[str]
     """Headers that were omitted because they hold credentials. Add them yourself."""
+
+
+class UnchangedNamespace(TypedDict):
+    """A namespace that an erasure leaves unchanged, since the person had no part in it."""
+
+    namespace: str
+    runs: int
+    """Number of runs whose output contains the name as a word."""
+    held_runs: int
+    """How many of those are under a legal hold."""
+    unread_logs: int
+    """Number of logs that this node lacks or had no time to read, which may contain the name."""
 
 
 class UnknownField(TypedDict):

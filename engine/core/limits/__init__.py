@@ -90,7 +90,7 @@ REDACTED_TEXT: Final = _request(10_000, CHARACTERS, "a text to redact")
 REDACTED_RUNS: Final = _request(
     10_000,
     "runs",
-    "the output that one redaction or erasure changes",
+    "the output that one redaction changes",
     hint="choose fewer jobs, or a shorter period with since and until",
 )
 KEY_OVERLAP: Final = _request(90 * DAY_US, MICROSECONDS, "how long a rotated key stays valid")

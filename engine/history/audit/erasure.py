@@ -6,7 +6,7 @@ it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import duckdb
@@ -28,7 +28,7 @@ from engine.history.storage.schema import (
     Column,
     Table,
 )
-from engine.model.erasure import CAUSES, IDENTIFIERS, OUTPUT, Eraser
+from engine.model.erasure import CAUSES, IDENTIFIERS, OUTPUT, Eraser, names_people
 from engine.proof.amendments import Erasure, Resolution
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
 from engine.state.messages.audit import RedactedCopy
@@ -44,6 +44,19 @@ _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
 )
 """SQL condition for the audit records that verification reads, which are never blanked."""
+_GRANTED_NAMESPACES: Final = """
+WITH grants AS (
+    SELECT kind, name, config, CASE kind
+        WHEN 'user' THEN list_contains($names::VARCHAR[], name)
+        WHEN 'key' THEN list_contains($names::VARCHAR[], 'key:' || name)
+        ELSE list_has_any(json_keys(config, '$.members'), $names::VARCHAR[])
+            OR list_has_any(json_keys(config, '$.groups'), $groups::VARCHAR[])
+    END AS is_theirs
+    FROM resource_versions WHERE kind IN ('user', 'key', 'team')
+)
+SELECT unnest(config ->> '$.namespaces[*]') FROM grants WHERE is_theirs
+"""
+"""SQL for the namespaces in which any version of an account, key or team gave someone a role."""
 
 
 class ErasurePlan(NamedTuple):
@@ -72,6 +85,26 @@ def keys_of(history: Readable, person: str) -> list[str]:
         [person],
     )
     return [name for (name,) in rows]
+
+
+def namespaces_of(history: Readable, names: Sequence[str], groups: Sequence[str]) -> set[str]:
+    """Return the namespaces in which a person and their keys acted or had a role.
+
+    `groups` are the person's groups at the identity provider. A cluster-wide role adds no
+    namespace, and neither does a refused request.
+    """
+    queries = [_GRANTED_NAMESPACES]
+    for table in STORED:
+        accepted = "outcome = 'accepted'" if table is AUDIT else "true"
+        queries += [
+            f"SELECT namespace FROM {table.name} "  # noqa: S608  # trusted SQL
+            f'WHERE list_contains($names::VARCHAR[], "{column}") AND {accepted}'
+            for column in table.names
+            if names_people(column) and "namespace" in table.names
+        ]
+    with history.cursor() as db:
+        rows = db.execute(" UNION ".join(queries), {"names": names, "groups": groups}).fetchall()
+    return {namespace for (namespace,) in rows} - {None, ""}
 
 
 def plan_erasure(history: Readable, name: str) -> ErasurePlan:

@@ -237,7 +237,7 @@ def erased_records(committed: Committed) -> Document:
     event = committed.events[0] if committed.events else None
     if isinstance(event, PersonErased) and event.people is not None:
         listed: Document = {"people": event.people, "records": event.records}
-        return listed | {"spares_output": True} if event.spares_output else listed
+        return listed | {"spares_output": True} if event.scope else listed
     if isinstance(event, AuditAlarmResolved) and event.accepted:
         return {"accepted": event.accepted}
     return {}

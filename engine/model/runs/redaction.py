@@ -19,7 +19,7 @@ class Redaction(Value, frozen=True, kw_only=True):
         runs: the runs, each with its number of attempts.
         since_us: no row of these runs was recorded earlier.
         sealed: the text, encrypted.
-        pseudonym: if set, the text is a person's name, which this replaces where it is a word.
+        pseudonym: if set, the text is a JSON list of names, which this replaces as whole words.
         index: the log entry that recorded it, at the time `at`.
     """
 
@@ -31,8 +31,28 @@ class Redaction(Value, frozen=True, kw_only=True):
     at: Instant = 0
 
 
+class ErasureScope(Value, frozen=True, kw_only=True):
+    """Where an erasure replaces a name in the output of runs, unless the caller chooses the runs.
+
+    The erasure removes the records that this is derived from, so it is stored for a repeated one.
+
+    Attributes:
+        namespaces: those in which the person acted or had a role.
+        keys: the names of the person's deleted API keys.
+        has_held_runs: whether a legal hold kept runs unchanged. If so, the scope does not expire.
+        at: the time of the latest erasure.
+    """
+
+    namespaces: tuple[str, ...] = ()
+    keys: tuple[str, ...] = ()
+    has_held_runs: bool = False
+    at: Instant = 0
+
+
 class Replacer(NamedTuple):
     """Replaces the spans that `find` returns, which are sorted and do not overlap.
+
+    If there are `literals`, every match contains one of them, so SQL can skip other rows.
 
     >>> replacer = Replacer(lambda text: [(4, 7)], "***")
     >>> replacer.replace("one two three")
@@ -41,6 +61,7 @@ class Replacer(NamedTuple):
 
     find: Callable[[str], Sequence[tuple[int, int]]]
     replacement: str
+    literals: Sequence[str] = ()
 
     def replace(self, text: str) -> str:
         parts, position = [], 0

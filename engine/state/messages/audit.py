@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Final
 
 from msgspec import field
 
 from engine.core.ids import Instant
 from engine.core.value import Value
-from engine.guard.need import Need, StateLookup
-from engine.model.runs.redaction import Redaction
+from engine.model.runs.redaction import ErasureScope, Redaction
 from engine.proof.head import AuditHead
 from engine.state.messages import Command, Event
 
@@ -123,6 +121,8 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     records of the pseudonyms in `people`, and the contents are removed from the records whose ids
     are in `records`. The command adds `copies` of those contents, which were made when `previous`
     was the latest pseudonym.
+
+    With a `scope`, which needs level 7, it leaves the output of runs to `RedactRuns`.
     """
 
     LEVEL = 3
@@ -134,8 +134,11 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     records: tuple[str, ...] = ()
     copies: tuple[RedactedCopy, ...] = ()
     previous: str = ""
+    scope: ErasureScope | None = None
 
     def required_level(self) -> tuple[int, str]:
+        if self.scope is not None:
+            return RedactRuns.LEVEL, RedactRuns.FEATURE
         return 4 if self.people or self.records else self.LEVEL, self.FEATURE
 
 
@@ -155,9 +158,6 @@ class RedactRuns(Command, frozen=True, kw_only=True):
     @property
     def audit_subject(self) -> str:
         return next(iter(self.redaction.runs)) if len(self.redaction.runs) == 1 else ""
-
-    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        return [Need(self.NEEDS), Need("execution:read")]
 
 
 class AttemptsNoted(Event, frozen=True, kw_only=True):
@@ -193,7 +193,7 @@ class AuditAlarmResolved(Event, frozen=True, kw_only=True):
 class PersonErased(Event, frozen=True, kw_only=True):
     """A person's name was replaced by the pseudonym `person`.
 
-    Below log format level 4, `people` is None. From level 7 on, it `spares_output` of runs.
+    Below log format level 4, `people` is None. With a `scope`, the output of runs is unchanged.
     """
 
     LISTS_JOBS = True
@@ -204,7 +204,7 @@ class PersonErased(Event, frozen=True, kw_only=True):
     people: tuple[str, ...] | None = None
     records: tuple[str, ...] = ()
     copies: tuple[RedactedCopy, ...] = ()
-    spares_output: bool = False
+    scope: ErasureScope | None = None
 
 
 class RunsRedacted(Event, frozen=True, kw_only=True):

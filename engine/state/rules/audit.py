@@ -43,7 +43,7 @@ ERASURE_RETENTION_US: Final = 30 * 86_400_000_000
 """How long erasures and redactions are remembered, so that a node that was down applies them."""
 HOLD: Final = "hold"
 """The resource kind of legal holds, which prevent data from being removed."""
-_NOT_ERASED: Final = ("erased", "redactions", "requests")
+_NOT_ERASED: Final = ("erased", "erasure_scopes", "redactions", "requests")
 """State fields that an erasure skips.
 
 Nodes that were down need the name, and a repeated request must get the same result.
@@ -60,7 +60,7 @@ def ensure_pseudonym(state: State, name: str, index: int) -> str:
     if person is None:
         person = person_id(index, 0)
         _store_pseudonym(state, name, person)
-    if state.erased or state.redactions:
+    if state.erased or state.erasure_scopes or state.redactions:
         _prune_erasures(state, state.expiry_cutoff(ERASURE_RETENTION_US))
     return person
 
@@ -74,6 +74,9 @@ def _store_pseudonym(state: State, name: str, person: str) -> None:
 def _prune_erasures(state: State, before: Instant) -> None:
     for person in [key for key, erasure in state.erased.items() if erasure.at < before]:
         del state.erased[person]
+    for name, scope in [*state.erasure_scopes.items()]:
+        if scope.at < before and not scope.has_held_runs:
+            del state.erasure_scopes[name]
     state.redactions = tuple(item for item in state.redactions if item.at >= before)
 
 
@@ -192,7 +195,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
         people=people,
         records=command.records,
         copies=command.copies,
-        spares_output=context.rules.erasure_spares_output,
+        scope=command.scope,
     )
     return Accepted(value=person)
 
@@ -234,16 +237,18 @@ def erased(state: State, event: PersonErased) -> None:
     state.people.pop(name, None)
     forget_identity(state, name)
     state.erased[person] = Erased(name, event.at)
+    if event.scope:
+        state.erasure_scopes[name] = msgspec.structs.replace(event.scope, at=event.at)
     if event.people is None:
         _erase_as_level_3(state, name, person)
         return
     from engine.model.erasure import Eraser  # rarely used
 
-    eraser = Eraser(name, person, spares_output=event.spares_output)
+    eraser = Eraser(name, person, spares_output=event.scope is not None)
     for field in dataclasses.fields(state):
         if field.name not in _NOT_ERASED:
             setattr(state, field.name, eraser.erase(getattr(state, field.name)))
-    if state.rules.records_attempt_reports and not event.spares_output:
+    if state.rules.records_attempt_reports and not event.scope:
         for key, incident in state.incidents.items():  # its cause quotes a log
             cause = eraser.erase(incident.cause, "log")
             state.incidents[key] = msgspec.structs.replace(incident, cause=cause)

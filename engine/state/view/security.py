@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.kinds.user import Identity
-from engine.model.runs.redaction import Redaction
+from engine.model.runs.redaction import ErasureScope, Redaction
 from engine.proof.head import AuditHead
 from engine.state.messages.audit import AuditCheck
 from engine.state.quoted_output import Quotations, find_quotations
@@ -49,6 +49,15 @@ class SecurityView(BaseView):
         """Return the recently erased names, by the pseudonym that replaced each."""
         with self._lock:
             return {person: erasure.name for person, erasure in self._state.erased.items()}
+
+    def names_erased_from_all_logs(self) -> dict[str, str]:
+        """Return those of `erased_names` that have no scope, as below log format level 7."""
+        names = self.erased_names().items()
+        return {person: name for person, name in names if self.erasure_scope(name) is None}
+
+    def erasure_scope(self, name: str) -> ErasureScope | None:
+        """Return the scope that an earlier erasure of a name stored."""
+        return self._state.erasure_scopes.get(name)
 
     def redactions(self) -> tuple[Redaction, ...]:
         """Return the recent replacements of a text in the output of runs, oldest first."""

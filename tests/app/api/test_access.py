@@ -47,6 +47,7 @@ UNFILTERED_MEMBERS = frozenset(
         *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
         *("members", "roster", "voter_count"),
         "erased_at",
+        "erasure_scope",
         *("redactions", "find_quotations"),  # only for `RedactRuns`, which needs all namespaces
         *(
             "workers",

@@ -14,8 +14,7 @@ from engine.logs.frames import END, Stream, encode_text
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.space import NOTHING, Disk, Space
 from engine.logs.store import FINISHED, NO_LIMIT, LogId, LogStore
-from engine.model.erasure import Eraser
-from engine.model.runs.redaction import Replacer
+from engine.model.erasure import name_replacer
 from tests.kit.disks import fill, small_disk
 from tests.kit.logs import TemporaryLogs
 
@@ -83,7 +82,7 @@ def test_an_erased_name_remains_in_no_file(logs):
         return any(secret in path.read_bytes() for path in logs.folder.rglob("*") if path.is_file())
 
     assert is_on_disk()
-    redact_stored_log(logs, log, Replacer(Eraser(secret.decode(), "").find_in_output, "per_1"))
+    redact_stored_log(logs, log, name_replacer([secret.decode()], "per_1"))
     logs.archive_loose()
     assert (logs.text, is_on_disk(), logs.files()[0].modified_us) == ("per_1", False, 5_000_000)
 

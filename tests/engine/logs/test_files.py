@@ -14,7 +14,7 @@ from engine.logs.rewriting import finish_abandoned, redact_file
 from engine.logs.store import FINISHED, LogId
 from engine.logs.uploader import LogUploader
 from engine.logs.writer import LogWriter
-from engine.model.erasure import Eraser
+from engine.model.erasure import name_replacer
 from engine.model.runs.redaction import Replacer
 from tests.kit.logs import TemporaryLogs
 
@@ -193,7 +193,7 @@ def test_a_name_is_replaced_wherever_frames_and_parts_end(logs, seed, monkeypatc
     text = b"\n".join(lines)
     ends = sorted(rng.sample(range(1, len(text)), 50))
     store(logs, *(text[start:end] for start, end in pairwise([0, *ends, len(text)])))
-    assert redact_file(logs.path(LOG), Replacer(Eraser("änn", "").find_in_output, "per_1"))
+    assert redact_file(logs.path(LOG), name_replacer(["änn"], "per_1"))
     assert logs.data(LOG) == text.replace("to änn".encode(), b"to per_1")
     assert logs.is_finished(LOG)
 

@@ -8,7 +8,7 @@ from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import SecretHolder
 from engine.model.kinds.user import Identity
 from engine.model.runs.execution import AttemptResult
-from engine.model.runs.redaction import Redaction
+from engine.model.runs.redaction import ErasureScope, Redaction
 from engine.model.saved_query import SavedQuery
 from engine.proof.head import AuditHead
 from engine.state.messages import Origin
@@ -200,3 +200,13 @@ def test_erasures_and_redactions_are_remembered_for_thirty_days(machine):
     act(machine, "bob")
     assert machine.view.erased_at(person) == 0
     assert machine.view.redactions() == ()
+
+
+def test_the_scope_of_an_erasure_outlasts_thirty_days_only_if_runs_are_held(machine):
+    machine.ok(ErasePerson(name="ann", scope=ErasureScope(namespaces=("a",), has_held_runs=True)))
+    machine.ok(ErasePerson(name="max", scope=ErasureScope(namespaces=("a",))))
+    assert machine.view.names_erased_from_all_logs() == {}
+    machine.live(31 * DAY)
+    act(machine, "bob")
+    assert machine.view.erasure_scope("ann").namespaces == ("a",)
+    assert machine.view.erasure_scope("max") is None

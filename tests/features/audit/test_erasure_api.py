@@ -141,7 +141,7 @@ async def test_erased_name_is_removed_everywhere(node, tmp_path):
     with duckdb.connect() as db:
         assert mentions(db, files()) == []
     assert [path.name for path in (tmp_path / "drafts").iterdir()] == ["other.yjs"]
-    state = replace(door.replica._state, erased={}, requests={})
+    state = replace(door.replica._state, erased={}, erasure_scopes={}, requests={})
     assert NAME.encode() not in b"".join(encode_state(state))
     for form in ("csv", "jsonl", "ocsf", "proof"):
         response = await client.get(f"/api/v1/audit/export?format={form}", headers=bearer(ADMIN))

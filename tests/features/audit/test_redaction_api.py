@@ -15,95 +15,12 @@ from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.history.retention.cold_archive import delete_local_runs
 from engine.history.retention.policy import ClockStability
-from engine.history.storage.schema import STORED
-from engine.logs.frames import END, Stream, encode_text
 from engine.logs.reader import LogReader
 from engine.logs.store import LogId
-from engine.model.incident import AffectedJob, AlertKind, Incident
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.report import AttemptReport, LogSummary
-from engine.state.messages.executions import RecordExecutions
-from engine.state.messages.incidents import RecordIncidents
-from engine.state.snapshot import encode_state
+from tests.features.audit.command_runs import LEAK, SECRET, Node
 from tests.kit.steps import advance
-
-SECRET = "hunter7horse"
-LEAK = f"ERROR: login with {SECRET} failed"
-
-
-class Node:
-    """Runs command jobs that print a line, report it as an output and fail with it."""
-
-    def __init__(self, door, client):
-        self.door, self.client, self.logs = door, client, door.context.dispatch.logs
-
-    async def post(self, path, body=None, status=None):
-        response = await self.client.post(f"/api/v1/{path}", json=body)
-        assert response.status_code == status if status else response.is_success, response.text
-        return response.json().get("data") or response.text
-
-    async def redact(self, **fields):
-        return (await self.post("audit/redact", {"text": SECRET} | fields))["output"]
-
-    async def start(self, job="shop/load", **fields):
-        namespace, name = job.split("/")
-        document = {"name": name, "namespace": namespace, "schedule": "@yearly", "command": "x"}
-        await self.client.post("/api/v1/jobs", json=document | fields)
-        run = (await self.post(f"jobs/{job}/trigger"))["id"]
-        self.door.begin(run)
-        return run
-
-    def end(self, run, line, **fields):
-        started_us = self.door.store.view.execution(run).attempt_started_us
-        self.logs.append(LogId(run, 1), encode_text(line.encode(), started_us, Stream.STDOUT) + END)
-        report = AttemptReport(log=LogSummary(size_bytes=len(line)), cause_line=line)
-        result = {
-            "outcome": AttemptOutcome.FAILED,
-            "error": "exit status 1",
-            "response": line,
-            "report": report.with_values([("last", line, ""), ("warning", line, "")]),
-        }
-        times = {"started_us": started_us, "finished_us": started_us}
-        attempt = AttemptResult(execution_id=run, attempt=1, **times, **result | fields)
-        self.door.store.apply(RecordExecutions(results=(attempt,)))
-        assert self.door.history.wait_for(self.door.store.index, 60)
-        return run
-
-    async def run(self, line=LEAK, job="shop/load", **fields):
-        return self.end(await self.start(job), line, **fields)
-
-    def log(self, run):
-        with self.logs.open(LogId(run, 1)) as reader:
-            return b"".join(reader.read(0, reader.size)).decode()
-
-    def rows(self, run=""):
-        """Return the text of all rows in the history that mention a run."""
-        assert self.door.history.wait_for(self.door.store.index, 60)
-        tables = [table.name for table in STORED if not (run and table.name == "audit")]
-        with self.door.history.cursor() as db:
-            results = [db.execute(f"SELECT r::VARCHAR FROM {name} r").fetchall() for name in tables]
-        return "\n".join(text for rows in results for (text,) in rows if run in text)
-
-    def state(self):
-        return b"".join(encode_state(self.door.replica._state)).decode()
-
-    def open_incident(self, run, cause):
-        job = self.door.store.view.job("shop/load").id
-        affected = {job: AffectedJob(fire_us=1, joined_us=1, cause=cause, execution_id=run)}
-        incident = Incident(
-            id="inc_1",
-            key="failed:1",
-            kind=AlertKind.FAILED,
-            title="load failed",
-            cause=cause,
-            opened_us=self.door.clock.now_us(),
-            last_us=1,
-            execution_id=run,
-            affected=affected,
-        )
-        self.door.store.apply(
-            RecordIncidents(epoch=self.door.store.view.epoch, incidents=(incident,))
-        )
 
 
 @pytest.fixture
@@ -247,22 +164,9 @@ async def test_too_many_runs_are_refused(node, monkeypatch):
     assert [*map(node.log, runs)] == [LEAK, LEAK]
 
 
-async def test_erasure_changes_output_only_in_chosen_runs_without_a_hold(node):
-    line = "max retries: locked by max in /srv/max, not maximum"
-    report = AttemptReport(cause_line=line).with_values([("rows.max", "1", ""), ("agg", "max", "")])
-    own = await node.run(line, report=report)
-    others = [await node.run(line, job, report=report) for job in ("zebra/load", "other/load")]
-    node.open_incident(others[0], line)
-    await node.post("holds", {"name": "case", "namespaces": ["zebra"]})
-    before = [(node.rows(run), node.log(run)) for run in others]
-    request = {"person": "max", "namespaces": ["shop", "zebra"]}
-    preview = (await node.post("audit/erase", request | {"dry_run": True}))["output"]
-    assert ([job["job"] for job in preview["jobs"]], preview["held_runs"]) == (["shop/load"], 1)
-    assert (node.log(own), node.door.store.view.erased_names()) == (line, {})
-
-    person = (await node.post("audit/erase", request))["person"]
-    assert node.log(own) == f"{person} retries: locked by {person} in /srv/{person}, not maximum"
-    assert "max" not in node.rows(own).replace("maximum", "")
-    node.door.history.forget({person: "max"})  # as after a restore
-    assert [(node.rows(run), node.log(run)) for run in others] == before
-    assert node.door.store.view.incidents()[0].cause == line
+async def test_a_running_run_is_left_out_until_it_has_ended(node):
+    run = await node.start()
+    assert (await node.redact(jobs=["shop/load"]))["unfinished_runs"] == 1
+    assert node.door.store.view.redactions() == ()
+    node.end(run, LEAK)
+    assert (await node.redact(jobs=["shop/load"]))["runs"] == 1

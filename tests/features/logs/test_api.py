@@ -183,7 +183,17 @@ async def test_a_new_status_is_found_in_a_large_log(node):
     )
 
 
-async def test_cold_storage_takes_old_logs_and_applies_retention(node, tmp_path, monkeypatch):
+async def test_an_erased_name_leaves_the_logs(node, monkeypatch):
+    run = await node.run("mail to ann\n")
+    node.logs.archive_loose()
+    monkeypatch.setattr(type(node.door.store.view), "erased_names", lambda _: {"per_1": "ann"})
+    await LogMaintenance(node.door.context).maintain()
+    assert await node.lines(run) == [(1, "mail to per_1")]
+
+
+async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
+    node, tmp_path, monkeypatch
+):
     kept, expired = await node.run("mail to ann\n"), await node.run("b\n")
     node.logs.archive_loose()
     context, folder = node.door.context, tmp_path / "cold"
@@ -195,13 +205,14 @@ async def test_cold_storage_takes_old_logs_and_applies_retention(node, tmp_path,
     forget(node, expired)
     node.door.history.node_retention = Retention(days=30)
     view = type(context.view)
+    monkeypatch.setattr(view, "erased_names", lambda _: {"per_1": "ann"})
     maintain_cold_logs(context, storage, 1 << 60)
     assert [path.name for path in Path(folder, "logs").glob("*.zst")] == [f"{kept}.1.log.zst"]  # noqa: ASYNC240  # a quick check
     depot = {"name": "cold", "path": str(folder)}
     monkeypatch.setattr(view, "resources", lambda *_: [type("Depot", (), depot)])
     node.door.history.cold_storage.fetch = lambda _, name, path: storage.get(name, path)
     monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)
-    assert await node.lines(kept) == [(1, "mail to ann")]
+    assert await node.lines(kept) == [(1, "mail to per_1")]
 
 
 async def test_a_worker_cannot_write_the_log_of_another_machine(node):
