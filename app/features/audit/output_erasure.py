@@ -64,7 +64,7 @@ class OutputErasure:
             found = await run_in_threadpool(
                 search, node, selection, replacer, is_limited=False, read_us=read_us
             )
-            if not (is_chosen or _NOT_A_WORD.search(names[0]) or names == scope.keys):
+            if not (is_chosen or _NOT_A_WORD.search(names[0])):
                 others = _remove_other_namespaces(found, scope.namespaces)
             self._found.append((names, found))
 

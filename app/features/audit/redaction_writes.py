@@ -122,6 +122,7 @@ class Redactor:
 
 async def redact_secret(services: Services, actor: str, request: RedactText) -> OutputChanges:
     """Replace a text in the chosen runs that have ended and are not held, or preview that."""
+    await services.gate.proposer.barrier()
     redactor = Redactor(services, actor)
     redactor.check_support()
     selection, replacer = await redactor.selection(request), replacer_of(request.text, "")

@@ -130,7 +130,7 @@ class ChangedJob(ResponseModel):
 
 
 class OutputChanges(ResponseModel):
-    """What changes in the logs, responses, causes and outputs of the chosen runs."""
+    """The changes to the logs, responses, causes and outputs of the chosen runs."""
 
     runs: int
     """Number of runs in which the text was found and is replaced."""
@@ -157,10 +157,10 @@ class UnchangedNamespace(ResponseModel):
 
 
 class ErasedOutput(OutputChanges):
-    """What an erasure changes in the output of runs. `jobs` needs `execution:read`."""
+    """An erasure's changes to the output of runs. `jobs` needs `execution:read`."""
 
     other_namespaces: list[UnchangedNamespace]
-    """Where the name stays. To erase it there too, repeat the request with `namespaces`."""
+    """The namespaces in which the name stays. To erase it there too, give them as `namespaces`."""
 
 
 class RedactText(ChosenRuns):
@@ -197,7 +197,7 @@ class PersonErased(ResponseModel):
     remains: list[str]
     """Locations where the person's name may still appear."""
     output: ErasedOutput | None
-    """What changes in the output of runs. Null until all nodes are upgraded."""
+    """The changes to the output of runs. Null until all nodes are upgraded."""
 
 
 class AuditVerdict(ResponseModel):

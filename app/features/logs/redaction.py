@@ -41,7 +41,7 @@ PAGE_LOGS: Final = 50
 """The most logs that are rewritten before the task can be cancelled."""
 HISTORY_WAIT_S: Final = 30.0
 _CUT: Final = re.compile(r"…|\n\[ *\d+ characters left out\]\n")
-"""Where a cause or an excerpt was shortened, possibly in the middle of a secret."""
+"""Matches the cut in a shortened cause or excerpt, which may be in the middle of a secret."""
 
 
 def replacer_of(text: str, pseudonym: str) -> Replacer:
@@ -80,7 +80,7 @@ def logs_of(redaction: Redaction) -> Iterator[LogId]:
 
 @dataclass
 class _Progress:
-    """What this node has applied of one redaction.
+    """This node's progress with one redaction.
 
     Attributes:
         open_runs: the runs that had not ended when the history was redacted; None before that.
@@ -146,7 +146,7 @@ class RedactionApplier:
         view, store = self._node.view, self._node.dispatch.logs
         for log in logs:
             with self._lock, contained("log", str(log)):
-                # A log that changes here has another size, and is read once more.
+                # A log that changes here has another size, and is read again.
                 size = store.size(log)
                 if size != progress.sizes.get(log, 0) and not is_open_log(view, log):
                     redact_stored_log(store, log, replacer)

@@ -3330,7 +3330,7 @@ class ErasePerson(TypedDict):
 
 
 class ErasedOutput(TypedDict):
-    """What an erasure changes in the output of runs. `jobs` needs `execution:read`."""
+    """An erasure's changes to the output of runs. `jobs` needs `execution:read`."""
 
     runs: int
     """Number of runs in which the text was found and is replaced."""
@@ -3344,7 +3344,7 @@ class ErasedOutput(TypedDict):
     redaction leaves them out, and an erasure changes them when they end.
     """
     other_namespaces: list[UnchangedNamespace]
-    """Where the name stays. To erase it there too, repeat the request with `namespaces`."""
+    """The namespaces in which the name stays. To erase it there too, give them as `namespaces`."""
 
 
 class EventDocument(TypedDict):
@@ -6612,7 +6612,7 @@ class Output(TypedDict):
 
 
 class OutputChanges(TypedDict):
-    """What changes in the logs, responses, causes and outputs of the chosen runs."""
+    """The changes to the logs, responses, causes and outputs of the chosen runs."""
 
     runs: int
     """Number of runs in which the text was found and is replaced."""
@@ -6809,7 +6809,7 @@ class PersonErased(TypedDict):
     remains: list[str]
     """Locations where the person's name may still appear."""
     output: ErasedOutput | None
-    """What changes in the output of runs. Null until all nodes are upgraded."""
+    """The changes to the output of runs. Null until all nodes are upgraded."""
 
 
 class PlacedJob(TypedDict):

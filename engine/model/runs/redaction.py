@@ -32,7 +32,7 @@ class Redaction(Value, frozen=True, kw_only=True):
 
 
 class ErasureScope(Value, frozen=True, kw_only=True):
-    """Where an erasure replaces a name in the output of runs, unless the caller chooses the runs.
+    """The runs whose output an erasure changes, unless the caller chooses them.
 
     The erasure removes the records that this is derived from, so it is stored for a repeated one.
 

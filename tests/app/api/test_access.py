@@ -48,6 +48,7 @@ UNFILTERED_MEMBERS = frozenset(
         *("members", "roster", "voter_count"),
         "erased_at",
         "erasure_scope",
+        "names_erased_from_all_logs",
         *("redactions", "find_quotations"),  # only for `RedactRuns`, which needs all namespaces
         *(
             "workers",

@@ -281,7 +281,9 @@ async def test_erasure_also_removes_the_name_from_other_resources(
     assert (await send("GET", "queries/hers")).json()["data"]["owner"] == person
     assert (await send("GET", "exceptions/e")).json()["data"]["owner"] == person
     state = door.replica._state
-    assert b"zoe" not in b"".join(encode_state(replace(state, erased={}, requests={})))
+    assert b"zoe" not in b"".join(
+        encode_state(replace(state, erased={}, erasure_scopes={}, requests={}))
+    )
     assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         for table in ("audit", "resource_versions"):
