@@ -24,6 +24,7 @@ from engine.core.system.descriptors import receive_descriptors, send_descriptors
 from engine.core.system.processes import start_time
 from engine.dispatch.commands.order import Order
 from engine.dispatch.commands.process import Exit, HandoverTerms, Process
+from engine.dispatch.commands.shim import RECORDED, TERMINATE
 from engine.dispatch.commands.shim_pool import ShimHandle, owner_lock
 from engine.dispatch.commands.succession import RESULT, SOCKET
 
@@ -34,10 +35,11 @@ FOLDER: Final = "left-commands"
 RESPONSE_S: Final = 15.0
 """How long a shim may take to respond. It does not while it terminates its command."""
 _HARMLESS_OPTIONS: Final = ("output", "success_codes")
+_UNREADABLE: Final = (EOFError, KeyError, TypeError, ValueError, msgspec.DecodeError)
 
 
 class Progress(msgspec.Struct, frozen=True, kw_only=True):
-    """What a worker knows about a command's output, apart from what is in the log.
+    """The state of a command's output that is not in the log.
 
     Attributes:
         written: the bytes that it has read.
@@ -145,7 +147,7 @@ def _take_over(path: Path) -> FoundCommand | None:
         control.close()
         path.unlink(missing_ok=True)
         return None
-    except OSError as error:
+    except (OSError, *_UNREADABLE) as error:
         control.close()
         if not isinstance(error, FileNotFoundError):
             log.warning("a command could not be taken over", attempt=path.stem, error=str(error))
@@ -156,31 +158,57 @@ def _take_over(path: Path) -> FoundCommand | None:
     shim = LiveShim(handle, stdout, stderr, note, next(iter(output_file), None), *paths)
     text = os.pread(note, os.fstat(note).st_size, 0)
     os.ftruncate(note, len(text.partition(b"\n")[0]))  # the progress is out of date from now on
-    order, progress = _read_note(text)
+    try:
+        order, progress = _read_note(text)
+    except _UNREADABLE as error:  # as after a rollback to an earlier release
+        log.warning(
+            "terminating a command that cannot be read", attempt=path.stem, error=_name(error)
+        )
+        _terminate(shim)
+        return None
     return FoundCommand(order, progress, facts["age_s"], facts["lease_until"], shim)
+
+
+def _terminate(shim: LiveShim) -> None:
+    """End a command before the worker registers without it, because the cluster then repeats it."""
+    with shim.handle.control as control, contextlib.suppress(OSError):
+        control.settimeout(RESPONSE_S)
+        control.sendall(TERMINATE)
+        while control.recv(1 << 16):
+            pass
+        control.sendall(RECORDED)
+    for descriptor in (shim.stdout, shim.stderr, shim.note, shim.output_file):
+        if descriptor is not None:
+            os.close(descriptor)
 
 
 def _read_result(path: Path) -> FoundCommand | None:
     try:
         facts: dict[str, Any] = marshal.loads(path.read_bytes())  # noqa: S302  # from the shim
         order, progress = _read_note(facts["note"])
-    except (
-        OSError,
-        EOFError,
-        ValueError,
-        msgspec.DecodeError,
-    ) as error:  # as after a power failure
+        ended = Exit(**{name: facts["exit"][name] for name in facts["exit"].keys() & Exit._fields})
+    except OSError as error:
         log.warning("the result of a command cannot be read", attempt=path.stem, error=str(error))
+        return None
+    except _UNREADABLE as error:  # as after a power failure
+        log.warning("the result of a command is damaged", attempt=path.stem, error=_name(error))
         with contextlib.suppress(OSError):
             path.unlink()
         return None
-    result = SavedResult(path, Exit(**facts["exit"]), facts["unread"], facts["values"])
+    result = SavedResult(path, ended, facts["unread"], facts["values"])
     return FoundCommand(order, progress, facts["age_s"], math.inf, result)
 
 
+def _name(error: Exception) -> str:
+    """Return only the type of an error, because its message can quote a secret."""
+    return type(error).__name__
+
+
 def _read_note(note: bytes) -> tuple[Order, Progress | None]:
-    order, _, rest = note.partition(b"\n")
+    line, _, rest = note.partition(b"\n")
+    order = msgspec.json.decode(line, type=Order)
+    _ = order.command  # raises for the options of a later release
     progress = None
     with contextlib.suppress(msgspec.DecodeError):  # the worker was killed before it was complete
         progress = msgspec.json.decode(rest, type=Progress)
-    return msgspec.json.decode(order, type=Order), progress
+    return order, progress

@@ -74,11 +74,11 @@ class Exit(NamedTuple):
 
 
 class HandoverTerms(NamedTuple):
-    """What a shim needs in order to pass its command on to the next worker.
+    """The details that a shim needs in order to pass its command on to the next worker.
 
     Attributes:
         path: where it puts its socket and the result, without their suffixes.
-        note: what it tells that worker.
+        note: the order, for that worker.
         note_without_secrets: what it writes to disk instead, or nothing if the note has none.
         output_file: the descriptor of the command's `CHRONOS_OUTPUT`.
     """

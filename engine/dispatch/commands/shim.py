@@ -108,8 +108,7 @@ class Shim:
         os.closerange(1, 3)  # so that the worker sees the end of the output
         try:
             while succession.listener or not self._is_recorded(result):
-                succession.save(facts)
-                if not succession.has_secrets:  # then the file has the output too
+                if succession.save(facts) and not succession.has_secrets:  # the file has it all
                     return False
                 if not self._wait_for_successor(succession, facts):
                     return False

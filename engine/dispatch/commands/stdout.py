@@ -23,7 +23,7 @@ class StdoutBuffer:
 
     @property
     def data(self) -> bytes:
-        """What has been collected so far, without redaction."""
+        """The bytes that have been collected so far, without redaction."""
         return bytes(self._data)
 
     def add(self, data: bytes) -> None:

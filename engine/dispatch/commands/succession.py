@@ -95,8 +95,8 @@ class Succession:
             self.listener.close()
             self.listener, self.deadline = None, float("inf")
 
-    def save(self, facts: dict[str, Any]) -> None:
-        """Write the result of a command that has ended to a file, or raise `OSError`."""
+    def save(self, facts: dict[str, Any]) -> bool:
+        """Write the result of a command that has ended to a file. Return whether that worked."""
         stdout, stderr, note, *output_file = self._kept
         if self.has_secrets:
             saved = {"note": self._spec["note_without_secrets"], "unread": (b"", b"")}
@@ -105,10 +105,18 @@ class Succession:
         else:
             saved = {"note": _content(note), "unread": (_unread(stdout), _unread(stderr))}
             saved["values"] = b"".join(map(_content, output_file))
-        self._enter_folder()
-        with open(self._name + ".partial", "wb") as file:
-            marshal.dump(facts | saved, file)
-        os.rename(self._name + ".partial", self._name + RESULT)
+        partial = self._spec["handover_path"] + ".partial"
+        try:
+            self._enter_folder()
+            with open(partial, "wb") as file:
+                marshal.dump(facts | saved, file)
+            os.rename(partial, self._name + RESULT)
+        except OSError:  # as on a full disk
+            _remove(partial)
+            if any(saved["unread"]):  # without the progress, the next worker reports the gap
+                os.ftruncate(note, len(saved["note"].partition(b"\n")[0]))
+            return False
+        return True
 
 
 def _content(file: int) -> bytes:

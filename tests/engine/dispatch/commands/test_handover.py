@@ -248,6 +248,28 @@ async def test_a_damaged_result_and_a_dead_socket_are_removed(folder):
     assert not [*(folder / FOLDER).iterdir()]
 
 
+async def test_a_command_that_cannot_be_read_ends_and_the_others_are_taken_over(folder):
+    (other := folder / "other").mkdir()
+    worker = Worker(folder)
+    worker.folder, terms = other, worker.handover.terms
+    worker.handover.terms = lambda *given: terms(*given)._replace(note=b'{"from": "the future"}')
+    await worker.leave(await worker.start(order_in(other, execution_id="run2")))
+    await stop_worker(folder, order_in(folder))
+    ran, _ = await finish(folder)
+    assert ran.exit_status == 0
+    assert (other / "terminated").exists()
+
+
+async def test_a_result_that_cannot_be_saved_waits_in_memory(folder):
+    await stop_worker(folder, order_in(folder, after="echo after; touch ended; exit 3"))
+    await wait_for_orphans(folder)
+    (folder / FOLDER / "run1.1.partial").symlink_to("/dev/full")
+    (folder / "go").touch()
+    await until(lambda: not (folder / FOLDER / "run1.1.partial").is_symlink())
+    ran, log = await finish(folder)
+    assert (ran.exit_status, log) == (3, f"before\n{GAP}")
+
+
 @pytest.mark.slow
 async def test_a_killed_worker_leaves_a_notice_and_no_part_of_a_secret(folder):
     before, after = f"echo before; printf {SECRET[:9]}", f"echo {SECRET[9:]} after"
