@@ -253,24 +253,33 @@ def load_config(
 def _read_files(path: Path, *, for_worker: bool) -> list[tuple[Path, dict[str, Any]]]:
     """Return the settings of a file, followed by those of the file that it includes."""
     document = read_yaml(path)
-    if for_worker and WORKER_SECTION in document:
+    has_worker_section = _is_reserved(WORKER_SECTION)
+    if for_worker and has_worker_section and WORKER_SECTION in document:
         document = _worker_section(document)
         document.pop("data_dir", None)
     files = [(path, document)]
-    if (name := document.pop(INCLUDE, None)) is not None:
+    if _is_reserved(INCLUDE) and (name := document.pop(INCLUDE, None)) is not None:
         included = path.parent / _path_setting(INCLUDE, name)
         files.append((included, read_yaml(included)))
         if INCLUDE in files[-1][1]:
             reason, hint = "is included, and so cannot include a file", "merge the two files"
             raise InvalidDocument([Problem(str(included), reason, hint)])
-    for _, settings in files:
-        settings.pop(WORKER_SECTION, None)
+    if has_worker_section:
+        for _, settings in files:
+            settings.pop(WORKER_SECTION, None)
     return files
+
+
+def _is_reserved(key: str) -> bool:
+    """Return whether a key has its special meaning, and is not the section of an extension."""
+    return key not in config_model().model_fields
 
 
 def worker_data_dir(path: Path | None) -> Path | None:
     """Return the setting `worker.data_dir` of a configuration file, if it has one."""
     if not (path and os.path.isfile(path)):  # a pipe can be read only once
+        return None
+    if not _is_reserved(WORKER_SECTION):
         return None
     name = _worker_section(read_yaml(path)).get("data_dir")
     return None if name is None else _path_setting("worker.data_dir", name)

@@ -3,7 +3,7 @@
 from typing import Annotated
 
 import pytest
-from pydantic import BeforeValidator
+from pydantic import BeforeValidator, create_model
 from pydantic_settings import NoDecode
 
 from app.config.load import Config, Section, config_model, load_config
@@ -63,3 +63,12 @@ def test_malformed_objects_are_not_quoted_in_the_error(monkeypatch):
     with pytest.raises(InvalidDocument) as raised:
         load_config()
     assert "hunter2" not in str(raised.value)
+
+
+@pytest.mark.parametrize("name", ["worker", "include"])
+def test_an_extension_keeps_a_section_with_a_reserved_name(name, monkeypatch, tmp_path):
+    model = create_model("Config", __base__=Config, **{name: (NoteSettings, NoteSettings())})
+    monkeypatch.setattr("app.config.load.config_model", lambda: model)
+    (file := tmp_path / "chronos.yaml").write_text(f"{name}: {{tags: [mine]}}")
+    for for_worker in (False, True):
+        assert load_config(file, for_worker=for_worker).section(NoteSettings).tags == ("mine",)
