@@ -23,6 +23,7 @@ from app.cli.parameters import hide_types_of_flags
 from app.cli.version import VersionOption
 from app.config.generated import CA_KEY, NODE_CERTIFICATE, nested
 from app.config.load import FOREVER, Config, load_config
+from app.config.service_defaults import node_paths
 from app.feature import builtin_features, failed_parts, failure_cause
 from app.node.terminal_libraries import skip_terminal_libraries
 from engine.core.certificates import certificate_expiry
@@ -124,6 +125,8 @@ def serve(
     held: Held = False,
 ) -> None:
     """Run one node until it receives SIGTERM or SIGINT."""
+    with contextlib.suppress(InvalidDocument):  # `_load` reports it
+        config, data_dir = node_paths(config, data_dir)
     flags = _flags(node_id, data_dir, http, raft, peer, log_level)
     if standby or held:
         cluster = flags.setdefault("cluster", {})

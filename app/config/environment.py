@@ -58,12 +58,10 @@ def has_node_url() -> bool:
     return bool(os.environ.get(URL, "").strip())
 
 
-def restarts_by_exit() -> bool:
-    """Return whether a supervisor starts the node again when it exits with status 75.
-
-    Only such a start rebuilds systemd's sandbox, and so makes a new backup folder writable.
-    """
-    return os.environ.get("CHRONOS_RESTART_BY_EXIT") == "1"
+def service_directory() -> Path | None:
+    """Return the default data directory if a unit of this release has started this process."""
+    name = os.environ.get("CHRONOS_SERVICE_DIRECTORY")
+    return Path(name) if name else None
 
 
 def chosen_namespace() -> str:

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import structlog
 
-from app.config.environment import restarts_by_exit
+from app.config.environment import service_directory
 from app.config.load import Config
 from app.node.datadir import (
     FROM_ARCHIVE,
@@ -133,7 +133,8 @@ async def _run(config: Config) -> int:
         return RESTART_CODE
     if node.settings.restart_requested.is_set() and not stop.is_set():
         log.warning("restarting to apply the cluster's settings", keys=node.settings.pending)
-        return os.EX_TEMPFAIL if restarts_by_exit() else RESTART_CODE
+        # Only a start by systemd rebuilds its sandbox, and so makes a new backup folder writable.
+        return os.EX_TEMPFAIL if service_directory() else RESTART_CODE
     return 1 if node.failed.is_set() else 0
 
 

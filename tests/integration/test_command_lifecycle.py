@@ -1,8 +1,10 @@
 """Tests that attempts of a command never overlap, and that graceful stops drain them."""
 
 import os
+import re
 import signal
 import subprocess
+import sys
 from datetime import datetime
 from itertools import pairwise
 
@@ -11,7 +13,7 @@ import pytest
 from engine.core.clock import SystemClock, to_datetime
 from engine.core.system.processes import descendants, send
 from tests.docs.test_systemd import directives, postrotate_commands
-from tests.kit.cluster import cluster, wait_for
+from tests.kit.cluster import ROOT, cluster, wait_for
 from tests.kit.command_jobs import RecordedCommand, ended
 from tests.kit.workers import WorkerProcess
 
@@ -99,6 +101,41 @@ def test_a_command_finishes_once_although_its_worker_restarts(node, worker, tmp_
     assert (execution["status"], execution["attempts"]) == ("success", 1)
     assert execution["response"] == "finished\n" or ending == "kill"
     assert command.events == ["start", "finished"]
+
+
+def test_a_service_stops_without_waiting_for_its_command(node, tmp_path):
+    service = {"CHRONOS_SERVICE_DIRECTORY": str(tmp_path / "w1")}
+    worker = WorkerProcess(tmp_path, "w1", node).start("--grace", "1h", **service)
+    command = RecordedCommand(node, tmp_path, labels=POOL, guarantee="at_most_once")
+    run = command.start(node)
+    assert worker.stop() == 0
+    worker.start()
+    command.finish()
+    assert ended(node, run)["status"] == "success"
+    assert command.events == ["start", "finished"]
+    worker.stop()
+
+
+def test_a_worker_needs_no_installed_file_once_it_has_registered(node, tmp_path):
+    """An upgrade replaces the files while the worker runs."""
+    worker = WorkerProcess(tmp_path, "w1", node)
+    worker.source = tmp_path  # a process of its own, not a fork that has the modules already
+    worker.start("--grace", "0s", PYTHONPROFILEIMPORTTIME="1", PYTHONPATH=str(ROOT))
+    wait_for(lambda: "worker registered" in worker.log())
+    secret = {"name": "token", "value": "postgres://app:correct-horse@db/shop"}
+    node.request("POST", "/api/v1/secrets", json=secret)
+    script = 'echo "$TOKEN"; echo a=1 > "$CHRONOS_OUTPUT"; echo "KeyError: 1"; exit 1'
+    command = {"run": script, "labels": POOL, "env": {"TOKEN": "${secret:token}"}}
+    job = {"name": "imports", "schedule": "@yearly", "retry_policy": {"max_attempts": 1}}
+    job["dispatch"] = {"type": "command", "command": command}
+    job_id = node.request("POST", "/api/v1/jobs", json=job)["id"]
+    run = node.request("POST", f"/api/v1/jobs/{job_id}/trigger")["id"]
+    assert ended(node, run)["response"] == "***\nKeyError: 1\n"
+    RecordedCommand(node, tmp_path, labels=POOL).start(node)
+    worker.stop(signal.SIGINT)
+    late = re.findall(r"import time:.*\| +(\S+)", worker.log().partition("worker registered")[2])
+    packages = {name.split(".")[0] for name in late} - sys.stdlib_module_names
+    assert packages <= {"sniffio"}  # httpcore tries it for each request, and works without it
 
 
 def test_a_result_waits_for_a_worker_that_returns_late(node, worker, tmp_path):

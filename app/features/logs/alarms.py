@@ -16,7 +16,7 @@ DROPPED_ALARM_US: Final = HOUR_US
 
 
 class LogAlarms:
-    """What this node knows about its own logs, and what workers have reported to it.
+    """The state of this node's logs, and of those on which workers have reported.
 
     Attributes:
         is_blocked_by_holds: whether legal holds keep this node from making room.

@@ -102,7 +102,7 @@ class SystemService:
     def _drop_in(self) -> str:
         """Return how this machine differs from what the unit expects, or "" if it does not."""
         unit, service = [], []
-        if self._user != self.name:
+        if f"\nUser={self._user}\n" not in self._unit:
             service.append(f"User={self._user}")
         is_usual = Path(sys.executable).parent == Path("/opt/chronos/bin")
         if not is_usual or self.config.path != Path("/", SHARED_FILE):

@@ -8,9 +8,10 @@ from typing import Annotated, Final
 
 import typer
 
-from app.config.environment import client_environment, machine_name
-from app.config.generated import WORKER, generated_settings, nested, read_generated
+from app.config.environment import client_environment, machine_name, service_directory
+from app.config.generated import COMMAND_MODES, WORKER, generated_settings, nested, read_generated
 from app.config.load import Config, load_config, worker_data_dir
+from app.config.service_defaults import unconfigured_worker_directory
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 
@@ -110,10 +111,14 @@ def worker(
     client certificate. After chronos join, it needs only the same --data-dir.
     """
     try:
-        flags = nested({"dispatcher.commands.modes": commands, "dispatcher.commands.users": users})
+        flags = nested({COMMAND_MODES: commands, "dispatcher.commands.users": users})
+        defaults = {}
         if not _is_given(context, "data_dir"):
-            data_dir = worker_data_dir(config) or data_dir
-        stored = generated_settings(data_dir)
+            if directory := unconfigured_worker_directory(config):
+                config, data_dir, defaults = None, directory, {COMMAND_MODES: "host"}
+            else:
+                data_dir = worker_data_dir(config) or service_directory() or data_dir
+        stored = defaults | generated_settings(data_dir)
         allowed = load_config(config, flags, generated=stored, for_worker=True)
         joined = read_generated(data_dir / WORKER)
         url, key = client_environment()

@@ -5,7 +5,9 @@ from pathlib import Path
 import pytest
 
 from app.config.component_settings import command_settings
+from app.config.generated import SETTINGS, write_generated
 from app.config.load import load_config, worker_data_dir
+from app.config.service_defaults import node_paths
 from app.features.setup.protocol import SetupError
 from app.features.setup.service_config import ServiceConfig
 from engine.core.errors import InvalidDocument
@@ -81,6 +83,18 @@ def test_an_invalid_section_is_reported(file, text):
     file.path.write_text(text)
     with pytest.raises(InvalidDocument):
         load_config(file.path, for_worker=True)
+
+
+def test_a_unit_that_was_copied_by_hand_finds_a_node_that_is_set_up(file, tmp_path, monkeypatch):
+    directory = tmp_path / "state"
+    monkeypatch.setenv("CHRONOS_SERVICE_DIRECTORY", str(directory))
+    assert node_paths(file.path, None) == (file.path, None)
+    write_generated(directory / SETTINGS, {})
+    assert node_paths(file.path, None) == (None, directory)
+    file.path.write_text("logging: {level: debug}")
+    assert node_paths(file.path, None) == (file.path, directory)
+    file.path.write_text("cluster: {data_dir: /srv/other}")
+    assert node_paths(file.path, None) == (file.path, None)
 
 
 def test_a_worker_does_not_share_a_private_file(file):

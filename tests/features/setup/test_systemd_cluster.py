@@ -2,6 +2,8 @@
 
 import json
 import re
+import secrets
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -61,6 +63,43 @@ def run_command(machine, worker, script, flags="--wait 60s", **fields):
     return machine.run("chronosctl run logs try 2>/dev/null").stdout.strip()
 
 
+class Counter:
+    """A command that prints the next number every second, until `finish` is called."""
+
+    SCRIPT = """echo start >> starts; n=0
+until [ -e finish ]; do n=$((n + 1)); echo $n; echo $n >> numbers; sleep 1; done"""
+
+    def __init__(self, client, machine):
+        self._client, self._name = client, f"count-{secrets.token_hex(4)}"
+        self._folder = machine.root / "srv" / self._name
+        self._folder.mkdir()
+        self._folder.chmod(0o777)
+        job = {"name": self._name, "schedule": "@yearly", "host": machine.name}
+        job["command"] = f"cd /srv/{self._name}; {self.SCRIPT}"
+        client.output("chronosctl apply -f -", json.dumps(job))
+        client.output(f"chronosctl job run {self._name}")
+        wait_for((self._folder / "numbers").exists)
+
+    def numbers(self):
+        return (self._folder / "numbers").read_text()
+
+    def wait_for_progress(self):
+        before = self.numbers()
+        wait_for(lambda: self.numbers() != before)
+
+    def runs(self):
+        return self._client.output(f"chronosctl run list --job {self._name} -o json")
+
+    def finish(self):
+        """End the command, and check that it ran once and has its whole log."""
+        self.wait_for_progress()
+        (self._folder / "finish").touch()
+        wait_for(lambda: '"success"' in self.runs())
+        assert (self._folder / "starts").read_text() == "start\n"
+        log = f"chronosctl run logs {self._name} 2>/dev/null"
+        wait_for(lambda: self._client.run(log).stdout == self.numbers())
+
+
 def wait_until_healthy(machine):
     """Wait until the machine's node serves requests, or asks for a login."""
     script = "chronosctl job list 2>&1 || true"
@@ -98,14 +137,19 @@ def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
         log_in(server)
         assert run_command(server, "db1", "id -un", user="daemon") == "daemon"
 
-        run_command(server, "db1", "touch /srv/started; sleep 5", flags="")
-        wait_for((server.root / "srv/started").exists)
+        counter = Counter(server, server)
+        for _ in range(2):
+            server.output("systemctl restart chronos-worker")
+            counter.wait_for_progress()
+        counter.finish()
+
+        counter = Counter(server, server)
         server.reboot()
         shutdown = server.output("journalctl --boot=-1 --output=cat _PID=1")
         assert shutdown.index("Stopped chronos-worker") < shutdown.index("Stopping chronos.service")
         assert "Failed with result" not in shutdown
         wait_until_healthy(server)
-        assert server.output("chronosctl run list").count("success") == 2
+        wait_for(lambda: "its machine was shut down" in counter.runs())
         assert run_command(server, "db1", "echo back") == "back"
 
         # The directory is newer than the node's sandbox.
@@ -116,25 +160,34 @@ def test_a_server_is_installed_rebooted_and_backed_up(shared, wheel, tmp_path):
         wait_for_backup(server)
 
 
-def test_units_that_are_copied_by_hand_read_the_same_file(shared, wheel, tmp_path):
-    settings = {
-        "cluster": {"data_dir": "/var/lib/chronos"},
-        "worker": {
-            "data_dir": "/var/lib/chronos-worker",
-            "dispatcher": {"commands": {"modes": ["host"]}},
-        },
-    }
+def test_units_that_are_copied_by_hand_work_as_those_of_earlier_releases(shared, wheel, tmp_path):
     with systemd.machines(tmp_path, shared) as boot:
         server = boot("db1")
         server.install(wheel)
-        server.output(f"mkdir /etc/chronos; cat > {CONFIG}", json.dumps(settings))
+        settings = json.dumps({"cluster": {"data_dir": "/var/lib/chronos"}})
+        server.output(f"useradd --system chronos; mkdir /etc/chronos; cat > {CONFIG}", settings)
         for unit in UNITS:
             text = (ROOT / "data/deploy/systemd" / unit).read_text()
             server.output(f"cat > /etc/systemd/system/{unit}", text)
-            server.output(f"useradd --system {unit.removesuffix('.service')}")
             server.output(f"systemctl enable --now {unit}")
         wait_until_healthy(server)
-        assert run_command(server, "db1", "id -un") == "chronos-worker"
+        assert run_command(server, "db1", "id -un") == "chronos"
+
+        # With this mode, systemd would kill the command without letting it clean up.
+        folder = "/etc/systemd/system/chronos-worker.service.d"
+        drop_in = f"""[Service]
+User=root
+KillMode=mixed
+ExecStart=
+ExecStart=/opt/chronos/bin/chronos worker --config {CONFIG} --grace 0s
+"""
+        server.output(f"mkdir {folder}; cat > {folder}/override.conf", drop_in)
+        server.output("systemctl daemon-reload; systemctl restart chronos-worker")
+        script = "trap 'touch /srv/cleaned; exit 1' TERM; touch /srv/started; sleep 600 & wait"
+        run_command(server, "db1", script, flags="")
+        wait_for((server.root / "srv/started").exists)
+        server.output("systemctl stop chronos-worker")
+        assert (server.root / "srv/cleaned").exists()
 
 
 def upgrade_commands(wheel):
@@ -163,8 +216,15 @@ def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tm
                 command = re.search(r"chronos join node\.\S+", output)[0]
         log_in(first)
 
+        counter = Counter(first, first)
         for server in reversed(servers):
-            server.output(upgrade_commands(wheel))
+            with ThreadPoolExecutor() as threads:
+                upgrade = threads.submit(server.output, upgrade_commands(wheel))
+                if server is first:  # its worker would terminate the command, so the script waits
+                    wait_for(lambda: first.run("pgrep -x flock").returncode == 0)
+                    wait_until_healthy(first)
+                    counter.finish()
+                upgrade.result()
             assert VERSION in server.output("chronos --version")
             wait_until_healthy(server)
             assert run_command(first, server.name, "echo upgraded") == "upgraded"
@@ -173,6 +233,7 @@ def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tm
         assert "all nodes were restarted" in first.output(PERMIT_BACKUPS)
         assert "web3 runs as UID 700" in first.run(PREVIEW, BACKUP).stdout
         assert "repeat its --data-dir" in first.run(f"{commands[first]} --data-dir /srv/a").stdout
+        counter = Counter(first, second)
         for server in servers:
             assert not has_shipped_units(server)
             server.output(commands[server])
@@ -180,3 +241,8 @@ def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tm
             assert run_command(first, server.name, "id -un", user="daemon") == "daemon"
         assert "level: warning" in second.output(f"chronos check-config --config {CONFIG}")
         assert "all nodes were restarted" in first.output("chronosctl cluster restart")
+
+        # From this release on, an upgrade does not wait for commands.
+        script = upgrade_commands(wheel).replace("--upgrade", "--force-reinstall")
+        second.output(re.sub(r"(?m)^lock=.*", "", script))
+        counter.finish()

@@ -45,7 +45,7 @@ class LogBacklog:
         self._is_running = is_running
         self._uploader = LogUploader(store, self._upload, store.delete)
         self._dropped = 0
-        """The number of deleted logs that the cluster has not been told about."""
+        """The number of deleted logs that have not been reported to the cluster."""
 
     async def run(self) -> None:
         """Upload logs as they grow, beginning with those that an earlier process left."""

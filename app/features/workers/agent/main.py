@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import signal
 import sys
 from collections.abc import Mapping, Sequence
@@ -16,12 +15,17 @@ from typing import Final
 import structlog
 from msgspec import structs
 
+from app.config.environment import service_directory
 from app.config.generated import CA_CERTIFICATE
 from app.config.load import Config
 from app.config.machine import this_machine
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import ClusterClient, Denied
 from app.features.workers.agent.program import NameTaken, Settings, WorkerProgram
+from app.features.workers.agent.supervisor import (
+    is_main_process_of_container,
+    systemd_kills_commands,
+)
 from app.node.logs import reopen_logs
 from engine.core.clock import SystemClock
 from engine.core.system.limits import raise_open_file_limit
@@ -73,8 +77,7 @@ def serve(options: WorkerOptions) -> int:
 
 async def _serve(options: WorkerOptions, journal: Journal) -> int:
     await wait_for_orphans(options.data_dir)
-    # The exit of a container's first process ends all others.
-    handover = Handover(options.data_dir) if os.getpid() != 1 else None
+    handover = None if is_main_process_of_container() else Handover(options.data_dir)
     runner = CommandRunner(_command_settings(options), handover=handover)
     commands, boot_file = options.config.dispatcher.commands, options.data_dir / "boot-id"
     machine = this_machine(commands.modes, commands.users, boot_file)
@@ -89,6 +92,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         labels=options.labels,
         slots=options.slots,
         grace_s=options.grace_s,
+        leaves_at_once=service_directory() is not None,
         machine=structs.replace(
             machine, limits_all=options.limits_all, started_us=clock.monotonic_us()
         ),
@@ -108,7 +112,12 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         program.expect_no_successor()
         stop.set()
 
-    loop.add_signal_handler(signal.SIGTERM, stop.set)
+    def stop_or_restart() -> None:
+        if systemd_kills_commands():  # which would not let them clean up
+            program.expect_no_successor()
+        stop.set()
+
+    loop.add_signal_handler(signal.SIGTERM, stop_or_restart)
     loop.add_signal_handler(signal.SIGINT, stop_for_good)
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop_for_good if at_terminal else reopen_logs)

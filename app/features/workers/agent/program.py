@@ -97,13 +97,15 @@ class Settings:
     """A worker's name, labels and limits.
 
     `slots` is the number of commands that run concurrently. `grace_s` is how long they may
-    continue after the worker is asked to stop.
+    continue after the worker is asked to stop. With `leaves_at_once`, the worker waits only for
+    those that it cannot leave to the next one.
     """
 
     name: str
     labels: Mapping[str, str]
     slots: int = 16
     grace_s: float = 30.0
+    leaves_at_once: bool = False
     machine: Machine | UnsetType = UNSET
     on_registered: Callable[[], object] = lambda: None
 
@@ -228,16 +230,21 @@ class WorkerProgram:
 
         Return the function that leaves the others.
         """
-        await self._wait_for(self._running.values(), self._settings.grace_s)
-        leave = None if self._refusal else self._leave_commands  # or another worker repeats them
-        await self._wait_for(
-            self._cancel(
-                command
-                for command in self._running.values()
-                if not (leave and command.can_outlive_worker) or command.is_ending
-            )
-        )
-        return leave
+        settings = self._settings
+        awaited = self._not_left() if settings.leaves_at_once else self._running.values()
+        await self._wait_for(awaited, settings.grace_s)
+        if self._refusal:  # another worker is about to repeat them
+            self.expect_no_successor()
+        await self._wait_for(self._cancel(self._not_left()))
+        return self._leave_commands
+
+    def _not_left(self) -> list[_RunningCommand]:
+        """Return the commands that end with this worker."""
+        return [
+            command
+            for command in self._running.values()
+            if not (self._leave_commands and command.can_outlive_worker) or command.is_ending
+        ]
 
     async def _wait_for(
         self, commands: Iterable[_RunningCommand], seconds: float | None = None
@@ -263,7 +270,7 @@ class WorkerProgram:
                         "DELETE", f"{self._path}?session={self._session}", None, dict
                     )
         except (ChronosError, TimeoutError) as error:
-            log.warning("the cluster was not told that the worker stops", reason=str(error))
+            log.warning("the cluster could not be notified of the stop", reason=str(error))
         if self._left:
             log.info(
                 "commands are left to the next worker, and end if none starts in time",
