@@ -104,6 +104,12 @@ class AttemptMonitor:
             if type(event) is AttemptLeased and event.execution.node == self._node:
                 self._leased[event.execution.id, event.execution.attempt] = None
 
+    def on_restore(self) -> None:
+        """Record the attempts whose leases a snapshot may have skipped. Runs in the tick thread."""
+        for run in self._store.view.open_executions():
+            if run.node == self._node and self._worker.holds((run.id, run.attempt)):
+                self._leased[run.id, run.attempt] = None
+
     async def run(self, *, runs_commands: bool) -> None:
         """Periodically compare this node's attempts with the Raft log, until cancelled."""
         while True:

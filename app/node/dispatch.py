@@ -114,6 +114,7 @@ class Dispatch:
             stop_sessions=self.feed.poll_accepted,
         )
         replication.replica.subscribe(self.monitor.on_committed, contain_errors=True)
+        replication.restore_listeners.append(self.monitor.on_restore)
 
     def create_worker(
         self,

@@ -139,6 +139,7 @@ class Replication:
         self.view = view = self.replica.view
         self._on_membership(membership)
         self.preloader = Preloader(view)
+        self.restore_listeners = [self.preloader.on_restore]
         self.history.bytes_max = view.history_quotas
         self.history.cluster_retention = lambda: retention_of(view.resource("retention//default"))
         self.raft = RaftNode(
@@ -208,7 +209,8 @@ class Replication:
 
     def _on_restore(self, index: int) -> None:
         self.live.record_restore(index)
-        self.preloader.on_restore()
+        for listener in self.restore_listeners:
+            listener()
 
     def _nodes(self) -> list[NodeRegistered]:
         return self.view.members()

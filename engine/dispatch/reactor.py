@@ -10,13 +10,16 @@ import contextlib
 import threading
 from collections import deque
 from collections.abc import Callable
+from typing import Final
 
-from engine.core.clock import Clock
+from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant
 from engine.core.system import sockets
 
 READ, WRITE, FAULT = sockets.READ, sockets.WRITE, sockets.ERROR
+PAUSE_US: Final = SECOND_US
+"""If two polls end further apart than this, the process may have been paused."""
 
 ReadyCallback = Callable[[int, int], None]
 """Callback that receives a file descriptor and its event mask of READ, WRITE and FAULT."""
@@ -125,7 +128,11 @@ class Reactor:
             while self._before_wait:
                 self._before_wait.pop()()
         events = self._poller.poll(self._until_due(most_s))
-        self.woke_us = self._clock.monotonic_us()
+        former_us, self.woke_us = self.woke_us, self._clock.monotonic_us()
+        if not events and self.woke_us - former_us > PAUSE_US:
+            # A poll that a pause of the process interrupted returns nothing once its time is up.
+            # The responses that arrived meanwhile must be read before their timeouts fire.
+            events = self._poller.poll(0)
         for descriptor, mask in events:
             if descriptor == self._wakeup.descriptor:
                 self._wakeup.clear()

@@ -5,11 +5,13 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from contextlib import ExitStack, contextmanager
 from secrets import token_hex
 
 import pytest
 
+from engine.state.node_leases import TAKEOVER_US
 from tests.cluster.test_cancelled_sessions import cancel, create, final_status, trigger
 from tests.contract.targets import SECRET, target_of
 from tests.kit.cluster import PATIENCE_S, cluster, job, target, wait_for
@@ -38,7 +40,9 @@ def transfer(nodes):
 
 
 def start_request(node, sink, **fields):
-    document = job(f"j{token_hex(4)}", sink.url, schedule="@every 24h", timeout="5m", **fields)
+    document = job(
+        f"j{token_hex(4)}", sink.url, schedule="@every 24h", **{"timeout": "5m"} | fields
+    )
     return trigger(node, node.request("POST", "/api/v1/jobs", json=document)["id"])
 
 
@@ -145,6 +149,44 @@ def test_a_short_pause_of_the_leader_repeats_no_request(nodes):
             os.kill(former.pid, signal.SIGCONT)
         sink.may_respond.set()
         assert final_status(other, run) == "success"
+        assert len(sink.arrivals) == 1
+
+
+def test_a_paused_leader_keeps_its_request_when_it_catches_up_from_a_snapshot(tmp_path):
+    with cluster(tmp_path, 3, snapshot_threshold=5) as nodes, target() as sink:
+        wait_for(lambda: all(row["http_address"] for row in nodes.leader().status()["nodes"]))
+        former, other = nodes.leader(), nodes.followers()[0]
+        sink.may_respond.clear()
+        run = start_request(other, sink)
+        wait_for(lambda: sink.arrivals)
+        epoch = other.status()["epoch"]
+        os.kill(former.pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda: other.status()["epoch"] > epoch)
+            with target() as second:
+                for _ in range(6):
+                    assert final_status(other, start_request(other, second)) == "success"
+        finally:
+            os.kill(former.pid, signal.SIGCONT)
+        time.sleep(TAKEOVER_US / 1e6 + 3)  # only a renewed lease lasts this long
+        sink.may_respond.set()
+        assert final_status(other, run) == "success"
+        assert len(sink.arrivals) == 1
+
+
+def test_a_response_that_arrived_during_a_pause_is_no_timeout(tmp_path):
+    with cluster(tmp_path, 1) as nodes, target() as sink:
+        node = nodes.leader()
+        sink.may_respond.clear()
+        run = start_request(node, sink, timeout="3s")
+        wait_for(lambda: sink.arrivals)
+        os.kill(node.pid, signal.SIGSTOP)
+        try:
+            sink.may_respond.set()
+            time.sleep(4)  # past the timeout
+        finally:
+            os.kill(node.pid, signal.SIGCONT)
+        assert final_status(node, run) == "success"
         assert len(sink.arrivals) == 1
 
 
