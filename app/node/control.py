@@ -28,6 +28,7 @@ from engine.dispatch.outbox import Outbox
 from engine.dispatch.worker import Worker
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
+from engine.logs.store import FOLDER as LOGS_FOLDER
 from engine.raft.leadership import Leadership
 from engine.raft.pysync.node import RaftNode
 from engine.scheduler.loop import Scheduler
@@ -122,6 +123,7 @@ class Control:
             alarms=self.health.shared_alarms(),
             feature_alarms=self.health.shared_feature_alarms(),
             settings=self.health.node.settings.report(),
+            has_logs=(self.config.cluster.data_dir / LOGS_FOLDER).exists(),
         )
 
     def _progress_report(self) -> NodeReport:

@@ -39,6 +39,7 @@ class NodeReport(msgspec.Struct, frozen=True):
         feature_alarms: the alarms of its features, as a reader of all namespaces sees them.
         lags: on the leader, how many log entries each member lacks, by Raft address.
         settings: the settings that it runs with. Chronos 0.1.3 reports none.
+        has_logs: whether it stores logs of runs, which a node with an empty disk must fetch.
     """
 
     failing_tasks: list[TaskStatus]
@@ -47,6 +48,7 @@ class NodeReport(msgspec.Struct, frozen=True):
     feature_alarms: tuple[Alarm, ...] = ()
     lags: dict[str, int] = {}
     settings: SettingsReport | None = None
+    has_logs: bool = False
 
 
 class TaskMonitor(Collector):

@@ -1,6 +1,19 @@
 """The logs of runs: reading, searching, copying, redacting and deleting them."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from app.feature import Command, Feature, Heading, Routes, Service
+
+if TYPE_CHECKING:
+    from app.node.context import NodeContext
+
+
+def _has_logs(node: NodeContext) -> bool:
+    reports = node.tasks.reports.values()
+    return node.dispatch.logs.is_in_use or any(report.has_logs for report in reports)
+
 
 FEATURE = Feature(
     requires=("executions",),
@@ -24,7 +37,7 @@ FEATURE = Feature(
     alarms="alarms:alarms",
     services=(
         *(
-            Service(name, ref, on="every node", when=lambda node: node.dispatch.logs.is_in_use)
+            Service(name, ref, on="every node", when=_has_logs)
             for name, ref in (
                 ("log-copies", "copier:LogCopier"),
                 ("log-space", "space:LogSpace"),

@@ -6,27 +6,28 @@ Each task handles one page of logs at a time, so its memory does not depend on t
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 from typing import Final
 
 import structlog
 
 from app.features.logs.copier import LogCopier
-from app.features.logs.recorded_runs import without_run
+from app.features.logs.recorded_runs import held_runs_among, without_run
 from app.features.logs.space import LogSpace
 from app.node.context import NodeContext
 from app.node.disk_space import is_open_log
-from engine.core.clock import HOUR_US
+from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.containment import contained
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, NotReady
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import NO_LIMIT, LogFile, LogId
 from engine.model.erasure import name_replacer
+from engine.state.rules.audit import HOLD
 
 log = structlog.get_logger(__name__)
 
 POLL_S: Final = 2.0
 RETRY_S: Final = 10.0
+PEER_RETRY_US: Final = MINUTE_US
 OVERLAP_US: Final = HOUR_US
 """How much of the period that was compared with a node is compared again, for late copies."""
 
@@ -38,6 +39,9 @@ class LogMaintenance:
         self._node = node
         self._store = node.dispatch.logs
         self._applied_removals: object = None
+        self._fetched_holds: dict[str, object] = {}
+        """By node, the legal holds whose logs have all been fetched from it."""
+        self._has_fetched = False
         self._unerased: dict[str, list[LogId]] = {}
         """By pseudonym, the logs that were still being written when the others were erased."""
 
@@ -45,13 +49,14 @@ class LogMaintenance:
         clock = self._node.clock
         await self._node.get(LogSpace).has_started.wait()
         while True:
-            seen, due_us = self._changes(), clock.monotonic_us() + HOUR_US
+            seen, began_us = self._changes(), clock.monotonic_us()
             try:
-                await self.maintain()
+                is_complete = await self.maintain()
             except ChronosError as error:
                 log.info("maintenance of logs postponed", reason=str(error))
                 await asyncio.sleep(RETRY_S)
                 continue
+            due_us = began_us + HOUR_US if is_complete else clock.monotonic_us() + PEER_RETRY_US
             while clock.monotonic_us() < due_us:
                 await asyncio.sleep(POLL_S)
                 if self._changes() != seen:
@@ -62,19 +67,28 @@ class LogMaintenance:
         waiting = (log for logs in self._unerased.values() for log in logs)
         return (
             node.history.removed,
+            node.view.resources(HOLD),
             [*node.view.names_erased_from_all_logs()],
             any(not is_open_log(node.view, log) for log in waiting),
         )
 
-    async def maintain(self) -> None:
-        """Do one round."""
+    async def maintain(self) -> bool:
+        """Do one round, and return whether the comparison with every other node succeeded."""
         if (removals := self._node.history.removed) != self._applied_removals:
             await self._delete_expired()
             self._applied_removals = removals
+        is_complete = True
         for member, url in self._node.peers.members():
-            with suppress(ChronosError):  # the next round covers the same period
+            try:
+                await self._fetch_held(member.node, url)
                 await self._fetch_missing(member.node, url)
+            except ChronosError:  # the next round covers the same period
+                is_complete = False
+        if is_complete and not self._has_fetched and self._node.peers.members():
+            log.info("logs fetched from the other nodes")
+            self._has_fetched = True
         await asyncio.to_thread(self._erase)
+        return is_complete
 
     async def _delete_expired(self) -> None:
         """Delete the logs whose runs are gone."""
@@ -85,6 +99,24 @@ class LogMaintenance:
                 await self._node.gate.proposer.barrier()
                 unknown = await asyncio.to_thread(without_run, self._node, unknown)
                 await asyncio.to_thread(self._store.delete, *(file.id for file in unknown))
+
+    async def _fetch_held(self, peer: str, url: str) -> None:
+        """Fetch a node's held logs, however old, at the start and when the holds change."""
+        node, copier = self._node, self._node.get(LogCopier)
+        await node.gate.proposer.barrier()
+        holds, before = node.view.resources(HOLD), (NO_LIMIT, "")
+        if not holds or holds == self._fetched_holds.get(peer):
+            return
+        while files := await copier.listed_by(url, 0, before):
+            missing = await asyncio.to_thread(self._missing, files)
+            held = await asyncio.to_thread(held_runs_among, node, [file.id for file in missing])
+            for file in missing:
+                if file.id.execution_id in held:
+                    await copier.fetch(file.id)
+                    if not await asyncio.to_thread(self._store.size, file.id):
+                        raise NotReady(f"the held log {file.id} could not be fetched")
+            before = files[-1].position
+        self._fetched_holds[peer] = holds
 
     async def _fetch_missing(self, peer: str, url: str) -> None:
         """Fetch what a node has received since the last comparison, newest first, while it fits."""

@@ -1,13 +1,16 @@
 """Logs on three nodes and a worker, through a change of leader and the loss of a machine."""
 
 import json
+import shutil
 import subprocess
 import sys
 
 import pytest
 
-from engine.logs.store import FOLDER
+from engine.core.clock import SystemClock
+from engine.logs.store import FOLDER, LogId, LogStore
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, wait_for
+from tests.kit.command_jobs import ended
 from tests.kit.workers import WorkerProcess
 
 pytestmark = [pytest.mark.cluster, pytest.mark.delivery]
@@ -99,6 +102,34 @@ def test_a_followed_log_is_exact_and_outlives_its_machine(nodes, tmp_path):
     writer.kill()
     for run in runs:
         wait_for(lambda run=run: run.download(lost) == run.copy)
+
+
+def test_nodes_with_empty_disks_fetch_the_logs_and_above_all_the_held_ones(nodes, tmp_path):
+    def stored_log(name, size):
+        node = nodes.leader()
+        command = {"run": f"head -c {size} /dev/urandom | base64"}
+        job = {"name": name, "schedule": "@manually"}
+        dispatch = {"type": "command", "command": command}
+        node.request("POST", "/api/v1/jobs", json=job | {"dispatch": dispatch})
+        run = node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"]
+        ended(node, run)
+        return LogId(run, 1)
+
+    def has(node, log):
+        return LogStore(node.data_dir / FOLDER, SystemClock()).is_finished(log)
+
+    held, old, new = (stored_log(name, 500_000) for name in ("held", "old", "new"))
+    wait_for(lambda: all(has(node, new) for node in nodes.nodes))
+    hold = {"name": "case", "reason": "audit", "jobs": ["default/held"]}
+    nodes.leader().request("POST", "/api/v1/holds", json=hold)
+    emptied = nodes.followers()[0]
+    emptied.stop()
+    shutil.rmtree(emptied.data_dir)
+    limit = {"history": {"logs": {"disk_max": "1536KiB"}}}  # enough for two of the three
+    (tmp_path / "chronos.yaml").write_text(json.dumps(limit))
+    emptied.start()
+    wait_for(lambda: "logs fetched from the other nodes" in emptied.log())
+    assert [has(emptied, log) for log in (held, old, new)] == [True, False, True]
 
 
 def test_a_line_that_successful_runs_also_have_is_not_the_cause(nodes, tmp_path):
