@@ -15,6 +15,7 @@ from engine.dispatch.http.headers import traceparent
 from engine.logs.store import LogId
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import grace_us
+from engine.model.jobs.success_condition import reads_body
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
@@ -37,6 +38,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     holds their values by `namespace/name`. The machine that runs the command substitutes them and
     redacts them from the output, as it does the `sensitive` values that `options` contain. With
     `captures_output`, standard output is also returned separately, for later workflow steps.
+    With `tolerates_gaps`, it is only searched, so the command is not repeated if a part is lost.
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
     """
 
@@ -57,6 +59,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     merges_streams: bool = False
     needs_slot: bool = True
     stores_log: bool = True
+    tolerates_gaps: bool = False
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -209,4 +212,5 @@ def order_of(request: Request) -> Order:
         captures_output=execution.captures_output,
         merges_streams=not (spec.separate_streams or execution.captures_output),
         stores_log=spec.stores_log,
+        tolerates_gaps=request.discards_output and not reads_body(spec),
     )

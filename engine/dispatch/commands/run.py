@@ -27,7 +27,10 @@ from engine.model.targets.command import Command
 OUTPUT_DRAIN_S: Final = 0.5
 """How long to wait for output after a command exits. Its children may hold the pipe open."""
 _GAP_NOTICE: Final = "[the worker was away here, and some output may be missing]"
-_STEP_OUTPUT_LOST: Final = "its worker was away, so the output for later steps may be incomplete"
+_STEP_OUTPUT_LOST: Final = (
+    "its worker was away, so the output that is read afterwards may be incomplete"
+)
+_METRICS_WARNING: Final = "its worker was away, so a metric may have missed a line of the output"
 
 
 async def run(
@@ -132,7 +135,7 @@ class _Attempt:
 
     @property
     def _lacks_step_output(self) -> bool:
-        return self._has_gap and self._order.captures_output
+        return self._has_gap and self._order.captures_output and not self._order.tolerates_gaps
 
     async def follow(
         self, process: Process, file: OutputFile, box: SandboxedCommand | None = None
@@ -244,6 +247,8 @@ class _Attempt:
         )
 
     async def _with_report(self, ran: Ran, report: AttemptReport) -> Ran:
+        if self._has_gap and self._order.tolerates_gaps:
+            report = report.with_warnings(_METRICS_WARNING)
         finds_cause = ran.has_failed_by_itself(self._command)
         return structs.replace(ran, report=await self._log.finish(report, finds_cause=finds_cause))
 

@@ -102,6 +102,12 @@ def response_value(
         raise ExpressionError(f"{error}{note}") from None
 
 
+def reads_body(spec: JobSpec) -> bool:
+    """Return whether a job's success condition or a metric's expression reads the whole body."""
+    expressions = spec.success_condition, *(metric.expression for metric in spec.metrics)
+    return any(_used_fields(text) & {"body", "json"} for text in expressions if text)
+
+
 def _used_fields(text: str) -> set[str]:
     """Return the fields of `response` that an expression may read."""
     paths = referenced_paths(_STRING.sub("_", text), RESPONSE_NAMES)

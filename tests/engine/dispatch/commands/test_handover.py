@@ -279,6 +279,14 @@ async def test_a_killed_worker_leaves_a_notice_and_no_part_of_a_secret(folder):
 
 
 @pytest.mark.slow
+async def test_a_command_whose_output_is_only_searched_continues(folder):
+    await kill_worker(folder, order_in(folder, captures_output=True, tolerates_gaps=True))
+    ran, log = await finish(folder)
+    assert (ran.exit_status, ran.is_lost, log) == (0, False, f"before\n{GAP}after\n")
+    assert "a metric may have missed a line" in ran.report.warnings[0]
+
+
+@pytest.mark.slow
 async def test_a_step_whose_output_may_be_incomplete_is_lost(folder):
     await kill_worker(folder, order_in(folder, captures_output=True))
     ran = await (await Worker(folder).take_over())
