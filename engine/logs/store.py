@@ -265,9 +265,17 @@ class LogStore:
         except OSError:  # it is gone or unreadable, which must not stop the others
             return False
 
+    def remove_all_empty_folders(self) -> None:
+        """Free the inodes of the folders that release 0.1.4 left behind."""
+        with self._lock:
+            self._remove_if_empty(self.folder.glob("??/"))
+
     def _remove_empty_folders(self, logs: Iterable[LogId]) -> None:
+        self._remove_if_empty(self.path(log).parent for log in logs)
+
+    def _remove_if_empty(self, folders: Iterable[Path]) -> None:
         in_use = {self.path(log).parent for log in self._borrowed}
-        for folder in {self.path(log).parent for log in logs} - in_use:
+        for folder in set(folders) - in_use:
             with suppress(OSError):
                 folder.rmdir()
 

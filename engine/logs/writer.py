@@ -64,6 +64,11 @@ class LogWriter:
         return self._file is not None
 
     @property
+    def has_lacked_space(self) -> bool:
+        """Whether output was lost although the log is within its size limit."""
+        return bool(self._file and self._file.missing and not self._file.is_at_limit)
+
+    @property
     def is_storing(self) -> bool:
         """Whether further output would be stored."""
         return not (self._is_closed or (self._file and self._file.is_at_limit))

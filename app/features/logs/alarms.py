@@ -55,8 +55,8 @@ class LogAlarms:
         for worker, count in self._recently_dropped().items():
             yield Alarm(
                 AlarmCode.LOGS_DROPPED,
-                f"the worker {worker} deleted {counted(count, 'log')} that no node had accepted: "
-                "make room on the disks of the nodes and of that worker",
+                f"the worker {worker} lost all or part of {counted(count, 'log')} for lack of "
+                "space: make room on its disk, and on those of the nodes",
                 worker,
             )
 

@@ -41,8 +41,8 @@ _NOTICES: Final = {
     "incomplete": "the end of the log is missing, because the machine that ran it did not send it",
 }
 _GONE: Final = (
-    "only an excerpt is available: the log was deleted at the disk limit, is on a machine or "
-    "in cold storage that cannot be reached, or predates the restore of a backup"
+    "only an excerpt is available: the log was deleted for lack of space, is still on its worker, "
+    "is on a node or in cold storage that cannot be reached, or predates the restore of a backup"
 )
 _NEVER_STORED: Final = "only an excerpt is available: the release that ran it kept no logs"
 _TURNED_OFF: Final = (

@@ -152,7 +152,7 @@ def test_a_worker_limits_the_logs_that_a_full_node_refuses(start_nodes, start_wo
     assert "other (" in wait_for(lambda: alarms(node).get("disk_almost_full"))
     for _ in range(MEGABYTES * 2**20 // LOG_BYTES):
         run(node, "load")
-    assert "the worker w1 deleted" in wait_for(lambda: alarms(node).get("logs_dropped"))
+    assert "the worker w1 lost" in wait_for(lambda: alarms(node).get("logs_dropped"))
     wait_for(LogStore(tmp_path / "w1", None).has_space)
     latest = run(node, "load")
     other.unlink()

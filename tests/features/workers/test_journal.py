@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -44,6 +46,24 @@ def test_the_journal_file_is_compacted(tmp_path: Path, monkeypatch: pytest.Monke
     reopened = Journal(tmp_path)
     assert ended(-1) in reopened.undelivered(99), "the others come once more, and too late"
     reopened.close()
+
+
+def test_a_worker_starts_on_a_disk_without_room_for_another_file(tmp_path, monkeypatch):
+    def disk_is_full(*_, **__):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    with closing(Journal(tmp_path)) as first:
+        first.add(ended(0))
+    with (tmp_path / FILE).open("ab") as file:
+        file.write(b'{"execution_id":"exe_9","att')
+    monkeypatch.setattr(journal, "write_atomically", disk_is_full)
+    with closing(Journal(tmp_path)) as second:
+        second.add(ended(1))
+    with closing(Journal(tmp_path)) as third:
+        monkeypatch.setattr(journal.os, "write", disk_is_full)
+        third.add(ended(2))
+        monkeypatch.undo()
+        assert third.undelivered(9) == [ended(0), ended(1), ended(2)]
 
 
 def test_two_workers_cannot_share_a_journal(tmp_path: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import fcntl
 import os
 from itertools import islice
@@ -10,10 +11,13 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
+import structlog
 
 from app.features.workers.exchange import FinishedCommand
 from engine.core.errors import ChronosError
 from engine.core.files import write_atomically
+
+log = structlog.get_logger(__name__)
 
 FILE: Final = "ended.jsonl"
 BYTES_MAX: Final = 4 << 20
@@ -56,8 +60,10 @@ class Journal:
             for line in self._path.read_bytes().splitlines():
                 with contextlib.suppress(msgspec.DecodeError):  # the last line may be truncated
                     self._remember(_decode(line), line)
-        self._size = 0
-        self._file = self._rewrite()
+        self._file = self._open()
+        self._size = os.fstat(self._file).st_size
+        if self._size and not self._compact():
+            self._append(b"")  # ends a truncated line
 
     def _remember(self, ended: FinishedCommand, line: bytes) -> None:
         self._pending[ended.execution_id, ended.attempt] = line
@@ -82,8 +88,19 @@ class Journal:
             return
         line = msgspec.json.encode(ended)
         self._remember(ended, line)
-        os.write(self._file, line + b"\n")
-        self._size += len(line) + 1
+        self._append(line)
+
+    def _append(self, line: bytes) -> None:
+        """Write a line. On a full disk, its result is delivered from memory."""
+        try:
+            is_whole = os.write(self._file, line + b"\n") > len(line)
+        except OSError:
+            is_whole = False
+        if is_whole:
+            self._size += len(line) + 1
+        else:
+            log.warning("the journal of results cannot be written", path=str(self._path))
+            os.ftruncate(self._file, self._size)
 
     def mark_delivered(self, results: list[FinishedCommand]) -> None:
         """Remove results that the cluster has received or no longer needs."""
@@ -93,16 +110,24 @@ class Journal:
             os.ftruncate(self._file, 0)
             self._size = 0
         elif self._size > BYTES_MAX:
-            os.close(self._file)
-            self._file = self._rewrite()
+            self._compact()
 
-    def _rewrite(self) -> int:
-        """Rewrite the journal with only undelivered results, and open it for appending."""
+    def _compact(self) -> bool:
+        """Rewrite the journal with only undelivered results. Return False if the disk is full."""
         partial = self._path.with_suffix(".partial")
         text = b"".join(line + b"\n" for line in self._pending.values())
-        write_atomically(self._path, text, temporary=partial, private=True)
-        self._size = len(text)
-        return os.open(self._path, os.O_WRONLY | os.O_APPEND)
+        try:
+            write_atomically(self._path, text, temporary=partial, private=True)
+        except OSError as error:
+            if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+                raise
+            return False
+        os.close(self._file)
+        self._file, self._size = self._open(), len(text)
+        return True
+
+    def _open(self) -> int:
+        return os.open(self._path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
 
     def close(self) -> None:
         """Close the journal and release its lock. It is safe to call this more than once."""

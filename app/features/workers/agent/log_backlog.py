@@ -45,7 +45,7 @@ class LogBacklog:
         self._is_running = is_running
         self._uploader = LogUploader(store, self._upload, store.delete)
         self._dropped = 0
-        """The number of deleted logs that have not been reported to the cluster."""
+        """The number of lost logs that have not been reported to the cluster."""
 
     async def run(self) -> None:
         """Upload logs as they grow, beginning with those that an earlier process left."""
@@ -58,6 +58,7 @@ class LogBacklog:
         store.on_change = on_change
         limiting = spawn("worker-log-space", self._limit_forever)
         try:
+            await asyncio.to_thread(store.remove_all_empty_folders)
             for file in await asyncio.to_thread(list, store.loose_files()):
                 if not self._is_running(file.id):
                     notice = "the worker stopped here, and any later output is missing"
@@ -69,6 +70,10 @@ class LogBacklog:
             await self._uploader.run()
         finally:
             limiting.cancel()
+
+    def note_incomplete(self) -> None:
+        """Count a log that did not fit on the disk while it was written."""
+        self._dropped += 1
 
     async def upload_rest(self) -> None:
         """Upload what a stopping worker still has, for a limited time."""

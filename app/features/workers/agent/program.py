@@ -463,6 +463,8 @@ class WorkerProgram:
             reason = redact(ran.error, order.redacted_texts)
             self._record_result(attempt, began_us, structs.replace(ran, error=reason))
         finally:
+            if self._backlog and running.log.has_lacked_space:
+                self._backlog.note_incomplete()
             del self._running[attempt]
             self._freed.set()
 
