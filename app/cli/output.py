@@ -80,8 +80,8 @@ def _cell(item: Mapping[str, Any], column: str, is_whole: bool) -> str:
 def cell(value: Any) -> str:
     r"""Format a value as a short, single-line table cell.
 
-    >>> cell(None), cell(True), cell(2 / 3), cell({"a": "b"}), cell("a\nb")
-    ('-', 'yes', '0.666667', 'a=b', 'a b')
+    >>> cell(None), cell(True), cell(2 / 3), cell({"a": "b", "c": None}), cell("a\nb")
+    ('-', 'yes', '0.666667', 'a=b,c=-', 'a b')
     >>> cell(3144081.0), cell(999999.7)
     ('3144081', '1000000')
     """
@@ -92,7 +92,7 @@ def cell(value: Any) -> str:
     if isinstance(value, float):
         return f"{value:.0f}" if 1e5 <= abs(value) < 1e21 else f"{value:.6g}"
     if isinstance(value, Mapping):
-        value = ",".join(f"{key}={text}" for key, text in value.items())
+        value = ",".join(f"{key}={'-' if item is None else item}" for key, item in value.items())
     text = " ".join(str(value).split())
     return text if len(text) <= CELL_WIDTH_MAX else text[: CELL_WIDTH_MAX - 1] + "…"
 
