@@ -90,7 +90,8 @@ def worker(node, tmp_path):
 
 @pytest.mark.parametrize("ending", ["stop", "kill"])
 def test_a_command_finishes_once_although_its_worker_restarts(node, worker, tmp_path, ending):
-    command = RecordedCommand(node, tmp_path, labels=POOL, guarantee="at_most_once")
+    checks = {"guarantee": "at_most_once", "success_condition": "response.status == 0"}
+    command = RecordedCommand(node, tmp_path, labels=POOL, **checks)
     run = command.start(node)
     for restarts in (1, 2):
         assert not getattr(worker, ending)()

@@ -223,6 +223,12 @@ def test_three_machines_are_upgraded_from_the_previous_release(shared, wheel, tm
                 if server is first:  # its worker would terminate the command, so the script waits
                     wait_for(lambda: first.run("pgrep -x flock").returncode == 0)
                     wait_until_healthy(first)
+                    # The old worker imports some modules of the new release only now.
+                    first.output("chronosctl config secret set token", "correct-horse")
+                    script, env = 'echo "KeyError: $A"; exit 1', {"A": "${secret:token}"}
+                    run_command(first, first.name, script, flags="", env=env)
+                    runs = "chronosctl run list --job try -o json"
+                    wait_for(lambda runs=runs: '"KeyError: ***"' in first.output(runs))
                     counter.finish()
                 upgrade.result()
             assert VERSION in server.output("chronos --version")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import importlib
 import logging
 import signal
 import sys
@@ -38,6 +39,12 @@ from engine.logs.store import FOLDER, LogStore
 log = structlog.get_logger(__name__)
 
 OPEN_FILES: Final = 16_384
+DEFERRED_MODULES: Final = (
+    "engine.dispatch.secrets.secret_matcher",
+    "engine.logs.archive",
+    "engine.logs.cause_scan",
+)
+"""A node imports these on first use, but an upgrade replaces them while a worker runs."""
 DONE: Final = 0
 WRONG_USAGE: Final = 2
 """Exit code for invalid settings, which tells a supervisor not to restart the worker."""
@@ -68,6 +75,8 @@ def serve(options: WorkerOptions) -> int:
     """
     logging.getLogger("httpx").setLevel(logging.WARNING)  # otherwise httpx logs every request
     raise_open_file_limit(OPEN_FILES)
+    for module in DEFERRED_MODULES:
+        importlib.import_module(module)
     journal = Journal(options.data_dir)
     try:
         return asyncio.run(_serve(options, journal))
