@@ -8,6 +8,7 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.logs.frames import END, Stream, encode_text
+from engine.logs.space import HEADROOM_SHARE, Disk
 from engine.logs.store import FOLDER, LogId, LogStore
 from tests.kit.cluster import HTTP, Cluster, wait_for
 from tests.kit.disks import fill, small_disk
@@ -62,17 +63,22 @@ def add_job(node, name, line, **options):
 
 
 def run(node, name, count=1):
-    """Run a job several times at once, check that each run succeeds, and return the last."""
-    runs = [
-        node.request("POST", f"/api/v1/jobs/default/{name}/trigger")["id"] for _ in range(count)
-    ]
-    for run_id in runs:
-        path = f"/api/v1/executions/{run_id}"
-        wait_for(
-            lambda path=path: node.request("GET", path)["status"] not in ("pending", "running")
-        )
-        assert node.request("GET", path)["status"] == "success"
-    return runs[-1]
+    """Run a job several times at once, check that the last run succeeds, and return it.
+
+    Reading a finished run costs the node several times as much as running it.
+    """
+    path = f"/api/v1/jobs/default/{name}/trigger"
+    for _ in range(count - 1):
+        node.request("POST", path)
+    last = node.request("POST", path, params={"wait": "3m"})
+    assert last["status"] == "success"
+    return last["id"]
+
+
+def count_successes(node):
+    """Count the runs that have succeeded without a warning, such as that of an incomplete log."""
+    query = "SELECT count(*) FROM executions WHERE status = 'success' AND warnings IS NULL"
+    return node.request("POST", "/api/v1/sql", json={"sql": query})["rows"][0][0]
 
 
 def log_of(node, run_id):
@@ -113,13 +119,16 @@ def test_ten_times_the_inodes(start_nodes, start_worker):
     add_job(node, "on-node", "echo done")
     add_job(node, "on-worker", "echo done", **ON_WORKER)
     first = run(node, "on-node")
-    for _ in range(10 * INODES // 20):
-        latest = run(node, "on-node", 10), run(node, "on-worker", 10)
+    latest = {}
+    for name in ("on-node", "on-worker") * (10 * INODES // 40):
+        # The node checks its disk every 2 s, in which only so small a disk can lose its headroom.
+        wait_for(lambda: Disk.of(node.data_dir).free.files >= HEADROOM_SHARE * INODES)
+        latest[name] = run(node, name, 20)
+    wait_for(lambda: count_successes(node) == 10 * INODES + 1)
     node = restart(nodes)
-    for run_id in (first, *latest):
+    for run_id in (first, *latest.values()):
         assert node.request("GET", f"/api/v1/executions/{run_id}/logs")["state"] == "complete"
-    rows = {"sql": "SELECT count(*) FROM executions WHERE status = 'success' AND warnings = []"}
-    wait_for(lambda: node.request("POST", "/api/v1/sql", json=rows)["rows"] == [[10 * INODES + 1]])
+    assert count_successes(node) == 10 * INODES + 1
 
 
 @pytest.mark.parametrize("size", [10, 1_000_000], ids=["inodes", "bytes"])
