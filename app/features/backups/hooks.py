@@ -14,6 +14,6 @@ def setup(node: NodeContext) -> None:
         for backup in (document for document in documents if document.kind == BACKUP):
             from app.features.backups.location_check import warn_about_location  # not at start-up
 
-            await warn_about_location(node, backup)
+            await warn_about_location(node, backup, documents)
 
     node.hooks.resource_checks.append(check_locations)

@@ -1,4 +1,4 @@
-"""Has every node check a backup's directory when the backup is saved.
+"""Has every node check a backup's directory or bucket when the backup is saved.
 
 Problems are warnings, because a user may save the backup first and prepare the nodes afterwards.
 """
@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Iterator, Mapping
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Final
 
 import httpx
@@ -20,13 +22,15 @@ from app.api.internal import internal_router, read_message
 from app.api.problems import answer
 from app.features.backups.folder_access import SAME_UID, access_problem
 from app.features.backups.locations import LocationResolver
-from app.features.backups.messages import StorageLocation
+from app.features.backups.messages import BackupFile, StorageLocation
 from app.node.context import NodeContext
 from app.node.leader_calls import call_node
+from app.node.worker_process import WorkerProcess
 from app.writes.policies import add_warning
 from engine.core.errors import ChronosError
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.storage_location import Placed
+from engine.model.resource import CONNECTION
 from engine.state.levels import rules_at
 
 router = internal_router()
@@ -34,19 +38,40 @@ router = internal_router()
 PATH: Final = "/internal/backup-location"
 TIMEOUT_S: Final = 3.0
 """How long a node waits for the directory, which may be on a server that is down."""
+BUCKET_TIMEOUT_S: Final = 10.0
+"""How long a node waits for a bucket, including the start of the subprocess that lists it."""
+PEER_MARGIN_S: Final = 2.0
+CHECK_BUCKET: Final = "app.features.backups.bucket_check:check_bucket"
+
+
+class CheckRequest(msgspec.Struct, frozen=True):
+    """A directory, or a bucket and its connection, whose credentials each node opens itself."""
+
+    path: str
+    connection: str = ""
+
+    @property
+    def timeout_s(self) -> float:
+        return BUCKET_TIMEOUT_S if self.connection else TIMEOUT_S
 
 
 class CheckResult(msgspec.Struct, frozen=True):
-    """Why a node cannot use a directory, or else the UID with which it would write there."""
+    """Why a node cannot use a location, or else the UID with which it would write a directory."""
 
     problem: str = ""
     uid: int | None = None
 
 
-async def warn_about_location(node: NodeContext, backup: ValidatedResource) -> None:
-    """Add a warning to the response for each node on which a backup would fail."""
-    location = StorageLocation(path=backup.body["place"])
-    if location.is_bucket or not backup.body.get("enabled", True):
+async def warn_about_location(
+    node: NodeContext, backup: ValidatedResource, saved: Sequence[ValidatedResource]
+) -> None:
+    """Add a warning to the response for each node on which a backup would fail.
+
+    A connection that is being `saved` too cannot be opened yet, so its bucket is not checked.
+    """
+    location = CheckRequest(backup.body["place"], backup.body.get("connection", ""))
+    pending = {f"{each.namespace}/{each.name}" for each in saved if each.kind == CONNECTION}
+    if location.connection in pending or not backup.body.get("enabled", True):
         return
     checks = {node.id: _check_here(node, location)} | {
         peer.node: _check_on_peer(node, peer.node, url, location)
@@ -71,11 +96,36 @@ def _problems(results: Mapping[str, CheckResult]) -> Iterator[str]:
         yield f"{users}, so a new leader cannot read the files in a shared directory; {SAME_UID}"
 
 
-async def _check_here(node: NodeContext, location: StorageLocation) -> CheckResult:
+async def _check_here(node: NodeContext, location: CheckRequest) -> CheckResult:
+    check = _check_bucket if location.connection else _check_directory
+    return await check(node, location)
+
+
+async def _resolve(node: NodeContext, location: CheckRequest) -> StorageLocation:
     resolver = LocationResolver(node.id, node.egress, node.config.cluster.backup_folders)
+    spec = Placed.model_construct(place=location.path, connection=location.connection)
+    return await resolver.find(spec)
+
+
+async def _check_bucket(node: NodeContext, location: CheckRequest) -> CheckResult:
+    """List a bucket in a subprocess, because the S3 client is large and cannot be interrupted."""
     try:
-        async with asyncio.timeout(TIMEOUT_S):
-            resolved = await resolver.find(Placed.model_construct(place=location.path))
+        async with asyncio.timeout(location.timeout_s):
+            await node.gate.proposer.barrier()  # the connection may have been saved a moment ago
+            resolved = await _resolve(node, location)
+            with tempfile.TemporaryDirectory(prefix="chronos-bucket-") as folder:
+                async with WorkerProcess(CHECK_BUCKET, BackupFile, Path(folder), nice=0) as worker:
+                    await anext(worker.request(resolved), None)
+    except (ChronosError, OSError) as error:  # including a timeout
+        problem = str(error) or f"it does not respond; check the connection {location.connection}"
+        return CheckResult(f"{node.id} cannot use {location.path}: {problem}")
+    return CheckResult()
+
+
+async def _check_directory(node: NodeContext, location: CheckRequest) -> CheckResult:
+    try:
+        async with asyncio.timeout(location.timeout_s):
+            resolved = await _resolve(node, location)
             problem = await asyncio.to_thread(access_problem, resolved.path)
     except ChronosError as error:
         return CheckResult(str(error))
@@ -87,10 +137,11 @@ async def _check_here(node: NodeContext, location: StorageLocation) -> CheckResu
 
 
 async def _check_on_peer(
-    node: NodeContext, name: str, url: str, location: StorageLocation
+    node: NodeContext, name: str, url: str, location: CheckRequest
 ) -> CheckResult:
+    body, within_s = msgspec.to_builtins(location), location.timeout_s + PEER_MARGIN_S
     try:
-        result = await call_node(url, node.peer_tokens, "POST", PATH, {"path": location.path})
+        result = await call_node(url, node.peer_tokens, "POST", PATH, body, within_s=within_s)
     except httpx.HTTPError:
         return CheckResult(f"{name} did not check the place; save the backup again when it is up")
     return msgspec.convert(result, CheckResult)
@@ -98,6 +149,6 @@ async def _check_on_peer(
 
 @router.post("/backup-location")
 async def check_location(request: Request) -> Response:
-    """Check whether this node could keep a backup in a directory."""
-    location = await read_message(request, StorageLocation, "body", "send the directory's path")
+    """Check whether this node could keep a backup in a directory or bucket."""
+    location = await read_message(request, CheckRequest, "body", "send the location's path")
     return answer(msgspec.to_builtins(await _check_here(node_of(request), location)))

@@ -8,7 +8,7 @@ import shutil
 import tempfile
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from hashlib import sha256
 from io import BytesIO
 from pathlib import Path, PurePosixPath
@@ -76,6 +76,19 @@ class Storage:
             for info in infos
             if info.is_file
         ]
+
+    def check_bucket(self) -> None:
+        """Make sure that the bucket exists and can be listed, without changing anything."""
+        from pyarrow import fs
+
+        bucket = self._location.path.partition("/")[0]
+        with self._wrap_os_errors():
+            if self._fs.get_file_info(fs.FileSelector(self._full_path(""), allow_not_found=True)):
+                return
+        # A missing bucket looks empty too. A key that is limited to a prefix may not ask for it.
+        with suppress(OSError):
+            if self._fs.get_file_info(bucket).type == fs.FileType.NotFound:
+                raise StorageAccessError(f"the bucket {bucket} does not exist; create it")
 
     def exists(self, name: str) -> bool:
         """Return whether the location has a file."""
