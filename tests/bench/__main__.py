@@ -40,6 +40,7 @@ from tests.bench.history_import import history_import
 from tests.bench.job_histories import FOLDER as JOB_HISTORIES
 from tests.bench.kubernetes import kubernetes_jobs
 from tests.bench.large_response import large_response
+from tests.bench.logs import logs
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
 from tests.bench.notifications import notification_latency
@@ -66,6 +67,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "history": lambda quick: history(20 if quick else 100),
     "dispatch": lambda quick: dispatch(2_000 if quick else 10_000),
     "large-response": lambda quick: large_response(100 if quick else 1_000),
+    "logs": lambda quick: logs(100_000 if quick else 1_000_000),
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
     "shares": lambda quick: shares(2_000, 1) if quick else shares(10_000, 5),
     "workflows": lambda quick: workflows(50, 500) if quick else workflows(1_000, 10_000),
@@ -137,6 +139,7 @@ SLOW = {
     "import",
     "kubernetes",
     "large-response",
+    "logs",
     "memory",
     "notebooks",
     "reads",
