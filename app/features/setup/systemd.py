@@ -126,9 +126,12 @@ class SystemService:
             (_read(self._unit_file), _read(self._drop_in_file)) == (self._unit, self._drop_in())
             and not self.config.missing(self._settings())
             and read_generated(self.data_dir / OPTIONS) == self._options
-            and self._is("active")
+            and self.is_running()
             and self._is("enabled")
         )
+
+    def is_running(self) -> bool:
+        return self._is("active")
 
     def _is(self, state: str) -> bool:
         return subprocess.call(["systemctl", f"is-{state}", "--quiet", self.name]) == 0  # noqa: S607
@@ -140,7 +143,7 @@ class SystemService:
         If the block fails, a service that was running starts again as it was configured.
         """
         self._prepare_user()
-        if should_run := self._is("active"):
+        if should_run := self.is_running():
             _run("systemctl", "stop", self.name)
         owner = str(self.data_dir.stat().st_uid) if self.data_dir.exists() else ""
         try:
@@ -182,7 +185,7 @@ class SystemService:
         """Wait until the service has written a file."""
         deadline = time.monotonic() + START_TIMEOUT_S
         while not file.exists():
-            if time.monotonic() > deadline or not self._is("active"):
+            if time.monotonic() > deadline or not self.is_running():
                 raise SetupError(
                     f"{self.name}.service is installed, but has not become ready; see "
                     f"journalctl -u {self.name}, and then repeat this command"

@@ -60,6 +60,16 @@ class WorkerSetup:
         """Return whether the service is running with these options, and has registered."""
         return self._service().is_current() and (self.data_dir / MEMBERS).exists()
 
+    def _is_member(self, token: Token, name: str) -> bool:
+        """Return whether the service is running in a token's cluster, and knows one of its URLs."""
+        stored, members = read_generated(self.data_dir / generated.WORKER), self.data_dir / MEMBERS
+        return (
+            (stored.get("cluster_id"), stored.get("name")) == (token.cluster_id, name)
+            and members.exists()
+            and not {*stored["urls"], *members.read_text("utf-8").split()}.isdisjoint(token.urls)
+            and self._service().is_running()
+        )
+
     def install(self, token: Token, node_name: str = "", *, replace: bool) -> None:
         """Join, and wait until the service has registered. Beside a node, use that node's name."""
         file, members = self.data_dir / generated.WORKER, self.data_dir / MEMBERS
@@ -70,8 +80,10 @@ class WorkerSetup:
             options = dataclasses.replace(
                 self, config=service.config.path, name=name, labels=list(dict.fromkeys(labels))
             )
+            # Beside a node, each installation has a new token. A new key would end the commands.
+            keeps_key = bool(node_name) and not replace and self._is_member(token, name)
             with service.reinstall():
-                join_worker(options, token, replace=replace)
+                join_worker(options, token, replace=replace, keeps_key=keeps_key)
                 stored = read_generated(file)
                 if members.exists():  # keep its URLs, and wait for the worker to write it again
                     urls = dict.fromkeys([*stored["urls"], *members.read_text("utf-8").split()])
@@ -91,8 +103,10 @@ def service_data_dir() -> Path:
     return worker_data_dir(ServiceConfig.of_worker().path) or system_path("var/lib/chronos-worker")
 
 
-def join_worker(options: WorkerSetup, token: Token, *, replace: bool) -> None:
-    """Get an API key unless this token already gave one, and store the worker's options."""
+def join_worker(
+    options: WorkerSetup, token: Token, *, replace: bool, keeps_key: bool = False
+) -> None:
+    """Get an API key unless it is kept or is from this token, and store the worker's options."""
     data_dir = options.data_dir
     worker = read_generated(data_dir / generated.WORKER)
     settings = read_generated(data_dir / generated.SETTINGS)
@@ -107,7 +121,7 @@ def join_worker(options: WorkerSetup, token: Token, *, replace: bool) -> None:
     allowed = options.allowed_commands()
     name = options.name or worker.get("name") or machine_name()
     Journal(data_dir).close()  # fails if the directory is unwritable or in use
-    if worker.get("token_name") != token.name:
+    if not keeps_key and worker.get("token_name") != token.name:
         key, authority = new_key_secret(), own_authority(request_join(token))
         replace = replace or name == worker.get("name")
         response = request_join(token, name=name, key_hash=digest(key), replace=replace)

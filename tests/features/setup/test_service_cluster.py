@@ -90,6 +90,12 @@ def test_options_change_and_a_refused_change_leaves_the_service_running(new_host
     wait_for(lambda: worker.run("chronosctl job list").returncode == 0)
     assert "chronos-worker.service" in node.output(f"{init} --worker")
 
+    # Another key could not take over the worker's commands.
+    file = node.root / "var/lib/chronos-worker/setup/worker.json"
+    key = json.loads(file.read_text())["api_key"]
+    node.output(f"{init} --worker --users daemon")
+    assert json.loads(file.read_text())["api_key"] == key
+
 
 def test_a_service_that_cannot_start_is_reported(new_host):
     host, init = new_host(), f"chronos init --service {addresses()} --config node.yaml"
