@@ -65,6 +65,15 @@ class LogId(NamedTuple):
         return cls(match[1], int(match[2])) if match else None
 
 
+def cold_names(log: LogId) -> tuple[str, str]:
+    """Return a log's name in cold storage, and its name below log format level 7.
+
+    >>> cold_names(LogId("exe_12ab", 1))
+    ('logs/ab/exe_12ab.1.log.zst', 'logs/exe_12ab.1.log.zst')
+    """
+    return f"{COLD_FOLDER}/{log.execution_id[-2:]}/{log}{SUFFIX}", f"{COLD_FOLDER}/{log}{SUFFIX}"
+
+
 class LogFile(NamedTuple):
     """A stored log, the size of its compressed file, and the space that this takes."""
 

@@ -142,6 +142,7 @@ class Rules:
         self.restarts_on_request: Final = level >= 7
         self.shares_machine_settings: Final = level >= 7
         self.shows_behavior_in_documents: Final = level >= 7
+        self.splits_cold_logs: Final = level >= 7
 
 
 @cache

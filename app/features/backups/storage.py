@@ -58,6 +58,11 @@ class Storage:
             else fs.LocalFileSystem()
         )
 
+    @property
+    def path(self) -> str:
+        """The directory, or the bucket and its prefix."""
+        return self._location.path
+
     def _full_path(self, name: str) -> str:
         return str(PurePosixPath(self._location.path, name))
 
@@ -76,6 +81,17 @@ class Storage:
             for info in infos
             if info.is_file
         ]
+
+    def walk(self, folder: str) -> Iterator[str]:
+        """Yield the names of the files below a folder, with only one folder's list in memory."""
+        from pyarrow import fs
+
+        with self._wrap_os_errors():
+            selector = fs.FileSelector(self._full_path(folder), allow_not_found=True)
+            infos = self._fs.get_file_info(selector)
+        for info in infos:
+            name = f"{folder}/{info.base_name}"
+            yield from (name,) if info.is_file else self.walk(name)
 
     def check_bucket(self) -> None:
         """Make sure that the bucket exists and can be listed, without changing anything."""

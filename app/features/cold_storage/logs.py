@@ -1,8 +1,12 @@
-"""Moves the logs of old runs to cold storage, and applies retention and redaction there."""
+"""Moves the logs of old runs to cold storage, and applies retention and redaction there.
+
+Only retention lists the stored logs, one folder at a time, and only after it has deleted runs.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator
+from itertools import islice
 
 from app.features.backups.storage import Storage
 from app.features.logs.recorded_runs import known_runs, without_run
@@ -11,78 +15,98 @@ from app.node.context import NodeContext
 from engine.core.ids import Instant
 from engine.history.retention.requests import read_deletions
 from engine.logs.rewriting import redact_file
-from engine.logs.store import COLD_FOLDER, SUFFIX, LogFile, LogId
+from engine.logs.store import COLD_FOLDER, PAGE_LOGS, LogFile, LogId, cold_names
 from engine.model.erasure import name_replacer
 from engine.model.runs.redaction import Replacer
 
 
-def maintain_cold_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
-    """Have the leader upload the logs that ended before a time, and delete this node's copies.
+class ColdLogs:
+    """This node's part in keeping logs in cold storage. Its methods block."""
 
-    Raises:
-        ChronosError: the storage rejects a request, or the history is behind.
-    """
-    store, files = node.dispatch.logs, dict(storage.files(COLD_FOLDER))
-    stored = {log for name in files if (log := LogId.parse(name.rpartition("/")[2]))}
-    if node.epoch():
-        if _deletes_runs(node):  # otherwise a run is unknown only because its history was lost
-            known = known_runs(node, stored)
-            for log in [log for log in stored if log.execution_id not in known]:
-                storage.discard(_name(log))
-                stored.remove(log)
-        _redact(node, storage, stored, files)
-    for due in store.pages(until_us=until_us):
-        new = [file for file in due if file.id not in stored]
-        if new and node.epoch():
-            _upload(node, storage, new)
-            files = dict(storage.files(COLD_FOLDER))
-        store.delete(
-            *(
-                file.id
-                for file in due
-                if file.id in stored or files.get(_name(file.id)) == file.size
-            )
-        )
+    def __init__(self, node: NodeContext):
+        self._node = node
+        self._applied_removals: dict[str, int] = {}
+        """By location, how many rows the history had deleted when retention was last applied."""
 
+    def maintain(self, storage: Storage, until_us: Instant) -> None:
+        """Have the leader upload the logs that ended before a time, and delete this node's copies.
 
-def _upload(node: NodeContext, storage: Storage, files: list[LogFile]) -> None:
-    """Upload the logs of finished runs, for as long as this node leads."""
-    unknown, redactions = {*without_run(node, files)}, open_redactions(node)
-    for file in files:
-        if file not in unknown and not node.view.execution(file.id.execution_id) and node.epoch():
+        Raises:
+            ChronosError: the storage rejects a request, or the history is behind.
+        """
+        store = self._node.dispatch.logs
+        if self._node.epoch():
+            self._delete_expired(storage)
+            self._redact(storage)
+        for due in store.pages(until_us=until_us):
+            stored = {file.id for file in due if _stored_name(storage, file.id)}
+            if self._node.epoch():
+                stored.update(self._upload(storage, [f for f in due if f.id not in stored]))
+            store.delete(*stored)
+
+    def _upload(self, storage: Storage, files: list[LogFile]) -> Iterator[LogId]:
+        """Upload the logs of finished runs, for as long as this node leads, and yield each."""
+        node = self._node
+        unknown, redactions = {*without_run(node, files)}, open_redactions(node)
+        for file in files:
+            if file in unknown or node.view.execution(file.id.execution_id) or not node.epoch():
+                continue
             with node.dispatch.logs.borrow(file.id) as path:
-                if path.exists():  # it may have been deleted for lack of space
-                    for redaction, replacer in redactions:  # this node may not have applied it yet
-                        if file.id.execution_id in redaction.runs:
-                            redact_file(path, replacer)
-                    storage.put(path, _name(file.id))
+                if not path.exists():  # it has been deleted for lack of space
+                    continue
+                for redaction, replacer in redactions:  # this node may not have applied it yet
+                    if file.id.execution_id in redaction.runs:
+                        redact_file(path, replacer)
+                current, former = cold_names(file.id)
+                storage.put(path, current if node.view.rules().splits_cold_logs else former)
+            yield file.id
+
+    def _delete_expired(self, storage: Storage) -> None:
+        """Delete the stored logs whose runs are gone."""
+        removals = self._node.history.removed
+        if removals == self._applied_removals.get(storage.path) or not self._deletes_runs():
+            return
+        logs = _stored_logs(storage)
+        while page := dict(islice(logs, PAGE_LOGS)):
+            known = known_runs(self._node, page.values())
+            for name, log in page.items():
+                if log.execution_id not in known:
+                    storage.discard(name)
+        self._applied_removals[storage.path] = removals
+
+    def _deletes_runs(self) -> bool:
+        """Return whether an unknown run was deleted, rather than lost with its history."""
+        history = self._node.history
+        with history.cursor() as db:
+            return bool(history.retention.is_on or history.bytes_max() or read_deletions(db))
+
+    def _redact(self, storage: Storage) -> None:
+        """Apply recent redactions and erasures to the stored logs. A file marks each as done."""
+
+        def apply(marker: str, names: Iterable[str], replacer: Replacer) -> None:
+            if not storage.exists(f"{COLD_FOLDER}/{marker}"):
+                for name in filter(None, names):
+                    with storage.local(name) as path:
+                        if redact_file(path, replacer):
+                            storage.put(path, name)
+                storage.touch(f"{COLD_FOLDER}/{marker}")
+
+        for person, erased in self._node.view.names_erased_from_all_logs().items():
+            names = (name for name, _ in _stored_logs(storage))
+            apply(f"erased-{person}", names, name_replacer([erased], person))
+        for redaction, replacer in open_redactions(self._node):
+            names = (_stored_name(storage, log) for log in logs_of(redaction))
+            # The index alone could be that of an entry from before a restore.
+            apply(f"redacted-{redaction.index}-{redaction.at}", names, replacer)
 
 
-def _deletes_runs(node: NodeContext) -> bool:
-    history = node.history
-    with history.cursor() as db:
-        return bool(history.retention.is_on or history.bytes_max() or read_deletions(db))
+def _stored_name(storage: Storage, log: LogId) -> str:
+    """Return the name under which a location has a log, or ""."""
+    return next(filter(storage.exists, cold_names(log)), "")
 
 
-def _redact(
-    node: NodeContext, storage: Storage, logs: set[LogId], files: Mapping[str, int]
-) -> None:
-    """Apply recent redactions and erasures to the stored logs. A file marks each as done."""
-
-    def apply(marker: str, chosen: Iterable[LogId], replacer: Replacer) -> None:
-        if f"{COLD_FOLDER}/{marker}" not in files:
-            for log in logs.intersection(chosen):
-                with storage.local(_name(log)) as path:
-                    if redact_file(path, replacer):
-                        storage.put(path, _name(log))
-            storage.touch(f"{COLD_FOLDER}/{marker}")
-
-    for person, name in node.view.names_erased_from_all_logs().items():
-        apply(f"erased-{person}", logs, name_replacer([name], person))
-    for redaction, replacer in open_redactions(node):
-        # The index alone could be that of an entry from before a restore.
-        apply(f"redacted-{redaction.index}-{redaction.at}", logs_of(redaction), replacer)
-
-
-def _name(log: LogId) -> str:
-    return f"{COLD_FOLDER}/{log}{SUFFIX}"
+def _stored_logs(storage: Storage) -> Iterator[tuple[str, LogId]]:
+    """Yield the logs of a location with their names."""
+    for name in storage.walk(COLD_FOLDER):
+        if log := LogId.parse(name.rpartition("/")[2]):
+            yield name, log

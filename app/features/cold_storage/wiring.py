@@ -36,6 +36,6 @@ def _rewrite(node: NodeContext, depot: Depot) -> None:
 
 
 def _maintain_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
-    from app.features.cold_storage.logs import maintain_cold_logs  # most nodes have no cold storage
+    from app.features.cold_storage.logs import ColdLogs  # most nodes have no cold storage
 
-    maintain_cold_logs(node, storage, until_us)
+    node.get(ColdLogs).maintain(storage, until_us)

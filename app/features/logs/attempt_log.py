@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from datetime import datetime
+from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
@@ -23,7 +24,7 @@ from engine.core.files import atomic_path
 from engine.core.ids import Instant
 from engine.core.memory_budget import BUDGET, LOG_READER
 from engine.logs.reader import LogReader
-from engine.logs.store import COLD_FOLDER, SUFFIX, LogId
+from engine.logs.store import LogId, cold_names
 from engine.model.resource import DEPOT
 
 if TYPE_CHECKING:
@@ -169,10 +170,10 @@ async def _open(
 
 def _restore(node: NodeContext, log_id: LogId) -> bool:
     """Download a log from cold storage, and return whether it was there."""
-    for depot in node.view.resources(DEPOT):
+    for depot, name in product(node.view.resources(DEPOT), cold_names(log_id)):
         with suppress(NotReady, OSError), node.dispatch.logs.borrow(log_id) as path:
             with atomic_path(path) as copy:
-                node.history.cold_storage.fetch(depot.name, f"{COLD_FOLDER}/{log_id}{SUFFIX}", copy)
+                node.history.cold_storage.fetch(depot.name, name, copy)
             return True
     return False
 

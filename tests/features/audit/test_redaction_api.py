@@ -9,14 +9,14 @@ import pytest
 from app.features.backups.messages import StorageLocation
 from app.features.backups.storage import Storage
 from app.features.cold_storage.depot import Depot
-from app.features.cold_storage.logs import maintain_cold_logs
+from app.features.cold_storage.logs import ColdLogs
 from app.features.logs.redaction import RedactionApplier, open_redactions
 from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.history.retention.cold_archive import delete_local_runs
 from engine.history.retention.policy import ClockStability
 from engine.logs.reader import LogReader
-from engine.logs.store import LogId
+from engine.logs.store import LogId, cold_names
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.report import AttemptReport, LogSummary
 from tests.features.audit.command_runs import LEAK, SECRET, Node
@@ -122,7 +122,7 @@ async def test_runs_that_are_only_in_cold_storage_are_redacted(node, tmp_path):
     def maintain():
         depot.move(context.clock.now_us() + DAY_US)
         depot.rewrite({}, open_redactions(context))
-        maintain_cold_logs(context, storage, 1 << 60)
+        context.get(ColdLogs).maintain(storage, 1 << 60)
         for day in history.cold_storage.days().values():
             delete_local_runs(history, day)
         for _ in range(2):  # a replaced file is deleted on the second pass
@@ -131,7 +131,7 @@ async def test_runs_that_are_only_in_cold_storage_are_redacted(node, tmp_path):
         with duckdb.connect() as db:
             files = map(str, (tmp_path / "cold").rglob("*.parquet"))
             rows = [db.execute("FROM read_parquet(?)", [file]).fetchall() for file in files]
-        with LogReader((tmp_path / "cold" / "logs" / f"{run}.1.log.zst").open("rb")) as reader:
+        with LogReader((tmp_path / "cold" / cold_names(LogId(run, 1))[0]).open("rb")) as reader:
             return ["hunter" in str(found) for found in (*rows, [*reader.read(0, 100)])]
 
     assert await asyncio.to_thread(maintain) == [True] * 3

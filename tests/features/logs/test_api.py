@@ -2,13 +2,14 @@
 
 import asyncio
 import os
-from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from app.features.backups.messages import StorageLocation
 from app.features.backups.storage import Storage
-from app.features.cold_storage.logs import maintain_cold_logs
+from app.features.cold_storage.depot import Depot
+from app.features.cold_storage.logs import ColdLogs
 from app.features.logs import attempt_log
 from app.features.logs.alarms import LogAlarms
 from app.features.logs.maintenance import LogMaintenance
@@ -191,26 +192,33 @@ async def test_an_erased_name_leaves_the_logs(node, monkeypatch):
     assert await node.lines(run) == [(1, "mail to per_1")]
 
 
+@pytest.mark.parametrize("is_of_earlier_release", [False, True])
 async def test_cold_storage_takes_old_logs_and_applies_erasure_and_retention(
-    node, tmp_path, monkeypatch
+    node, tmp_path, monkeypatch, is_of_earlier_release
 ):
     kept, expired = await node.run("mail to ann\n"), await node.run("b\n")
     node.logs.archive_loose()
     context, folder = node.door.context, tmp_path / "cold"
     storage = Storage(StorageLocation(path=str(folder)), tmp_path)
-    maintain_cold_logs(context, storage, 0)
+    context.get(ColdLogs).maintain(storage, 0)
     assert node.stored() == {kept, expired}
-    maintain_cold_logs(context, storage, 1 << 60)
+    context.get(ColdLogs).maintain(storage, 1 << 60)
     assert node.stored() == set()
+    for path in [*folder.glob("logs/??/*")] if is_of_earlier_release else ():
+        path.rename(folder / "logs" / path.name)
     forget(node, expired)
     node.door.history.node_retention = Retention(days=30)
     view = type(context.view)
     monkeypatch.setattr(view, "erased_names", lambda _: {"per_1": "ann"})
-    maintain_cold_logs(context, storage, 1 << 60)
-    assert [path.name for path in Path(folder, "logs").glob("*.zst")] == [f"{kept}.1.log.zst"]  # noqa: ASYNC240  # a quick check
+    context.get(ColdLogs).maintain(storage, 1 << 60)
+    assert [path.name for path in folder.rglob("*.zst")] == [f"{kept}.1.log.zst"]
+    monkeypatch.setattr(storage, "walk", None)  # nothing is listed until more runs are deleted
+    context.get(ColdLogs).maintain(storage, 1 << 60)
     depot = {"name": "cold", "path": str(folder)}
     monkeypatch.setattr(view, "resources", lambda *_: [type("Depot", (), depot)])
-    node.door.history.cold_storage.fetch = lambda _, name, path: storage.get(name, path)
+    node.door.history.cold_storage.fetch = lambda _, name, path: Depot.fetch(
+        SimpleNamespace(storage=storage, _name="cold"), name, path
+    )
     monkeypatch.setattr(attempt_log, "COPYING_US", LONG_AGO)
     assert await node.lines(kept) == [(1, "mail to per_1")]
 
