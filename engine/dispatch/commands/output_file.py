@@ -7,9 +7,11 @@ import os
 from contextlib import suppress
 from typing import Final
 
+from msgspec import structs
+
 from engine.core import limits
 from engine.dispatch.commands.launch import Account, temporary_folder
-from engine.dispatch.secrets.redactor import redact_data
+from engine.dispatch.secrets.redactor import redact, redact_data
 from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 
 READ_BYTES: Final = 2 * limits.OUTPUT_FILE.maximum
@@ -98,4 +100,6 @@ def with_output_file(report: AttemptReport, data: bytes, secrets: tuple[str, ...
         return report
     is_utf_16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
     text = data.decode("utf-16" if is_utf_16 else "utf-8", errors="replace")
-    return report.with_output_file(redact_data(text, secrets))
+    report = report.with_output_file(redact_data(text, secrets))
+    warnings = tuple(redact(warning, secrets) for warning in report.warnings)
+    return structs.replace(report, warnings=warnings)

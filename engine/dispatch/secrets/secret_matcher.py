@@ -37,6 +37,7 @@ _ESCAPE_REST: Final = re.compile(r"[\\%u0-9a-fA-F\udc00-\udfff\ufffd]*[nrt]?")
 _PASSWORD: Final = re.compile(
     r"://[^\s/:]*:([^\s/]+)@|(?:^|[\s?&;])(?:password|pwd)=(?:'([^']+)'|([^\s&;]+))", re.IGNORECASE
 )
+_WEB_URL: Final = re.compile(r"https?://(?:([^\s/@:]*)@)?[^\s/?]*(\S*)", re.IGNORECASE)
 
 
 class SecretMatcher:
@@ -137,7 +138,7 @@ class SecretMatcher:
 
 
 def passwords_in(secret: str) -> Iterator[str]:
-    """Yield the passwords in a URL or connection string, which programs often print alone.
+    """Yield the passwords and tokens in a URL or connection string. Programs print them alone.
 
     One that is also another part of it, such as the user's name, is an ordinary word in a log.
 
@@ -145,11 +146,22 @@ def passwords_in(secret: str) -> Iterator[str]:
     ['s3cr%40t', 'abcd']
     >>> [*passwords_in("postgresql://shop:shop@db/shop")]
     []
+    >>> [*passwords_in("https://example.com/incoming-webhooks/T01/x7Kq9mPz2LwR8vNc?wait=true")]
+    ['x7Kq9mPz2LwR8vNc']
     """
+    if url := _WEB_URL.fullmatch(secret.strip()):
+        yield from filter(_is_token, re.split("[/?&=#;]", f"{url[1] or ''}/{url[2]}"))
     for match in _PASSWORD.finditer(secret):
         password = match[match.lastindex or 0]
         if secret.count(password) == 1:
             yield password
+
+
+def _is_token(part: str) -> bool:
+    """Return whether a part of a URL is long, and has digits or mixed case among its letters."""
+    has_digit = any(map(str.isdigit, part))
+    has_mixed_case = part not in (part.lower(), part.upper())
+    return len(part) >= WRAPPED_MIN and (has_digit or has_mixed_case) and not part.isdigit()
 
 
 def _plain_forms(secret: str) -> set[str]:

@@ -181,6 +181,17 @@ def test_a_secret_that_a_shell_has_quoted_is_masked(quoted):
         ("host=db password='two words' user=etl", "<two words>", "<***>"),
         ("postgresql://postgres:postgres@db/a", "postgres is up", "postgres is up"),
         ("https://feed.invalid:8443/a@b", "port 8443/a", "port 8443/a"),
+        (
+            "https://a.invalid/hooks/T1/x7Kq9mPz2LwR8vNc",
+            "with url: /T1/x7Kq9mPz2LwR8vNc.",
+            "with url: /T1/***.",
+        ),
+        (
+            "https://a.invalid/v1?key=0123456789abcdef",
+            "GET of ?key=0123456789abcdef.",
+            "GET of ?key=***.",
+        ),
+        ("https://a.invalid/incoming-webhooks/a", "incoming-webhooks", "incoming-webhooks"),
         ("tok_12345", "a tok\x1b[01;31m\x1b[K_123\x1b[m\x1b[K45.", "a ***."),
         ("tok_12345", "a \x1b[1mtok_\x1b(B\x1b[m12345\x1b[0m\n", "a \x1b[1m***\x1b[0m\n"),
         ("tok_" + "1234567890" * 3, "(tok_12\x1b[1m34567890\n" + "1234567890" * 2 + ")", "(***)"),
