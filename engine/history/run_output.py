@@ -35,11 +35,12 @@ _INCIDENT_RUN: Final = f"""(
 OUTPUT_COLUMNS: Final[dict[Table, tuple[str, tuple[str, ...]]]] = {
     schema.EXECUTIONS: (
         "id",
-        ("response", "error", "reason", "cause_line", "failure_cause", "warnings"),
+        ("response", "error", "reason", "cause_line", "failure_cause", "warnings", "url"),
     ),
     schema.ATTEMPTS: ("execution_id", ("response", "error", "trace")),
     schema.ATTEMPT_REPORTS: ("execution_id", ("outputs",)),
     schema.RUN_METRICS: ("execution_id", ("name",)),
+    schema.REPLAY_CHANGES: ("execution_id", ("change",)),
     schema.RUN_CONTEXTS: ("execution_id", ("data",)),
     schema.WORKFLOW_STEPS: ("coalesce(nullif(execution_id, ''), run_id)", ("output", "error")),
     schema.WORKFLOW_RECORDS: ("run_id", ("data",)),
@@ -48,7 +49,7 @@ OUTPUT_COLUMNS: Final[dict[Table, tuple[str, tuple[str, ...]]]] = {
     schema.JOURNAL: (_EVENT_RUN, ("event",)),
     schema.UNDELIVERED: (_EVENT_RUN, ("event",)),
 }
-"""For each table, the SQL for a row's run, and the columns that can hold its output."""
+"""For each table, the SQL for a row's run, and the columns that can hold the output of runs."""
 _OUTPUT_FIELDS: Final = OUTPUT | CAUSES | {"reason"}
 
 
@@ -99,6 +100,8 @@ def _in_json(text: str, column: str, replacer: Replacer) -> str:
         value = msgspec.json.decode(text)
         if column == "trace":
             new = [[*step[:2], *_in_value(step[2:], "output", replacer)] for step in value]
+        elif column == "change":  # a request that was built from the outputs of other runs
+            new = _in_value(value, "output", replacer)
         else:
             new = _in_value(value, column, replacer)
     except (msgspec.DecodeError, RecursionError):  # external data that is nested too deeply
@@ -115,11 +118,15 @@ def _in_value(value: Any, field: str, replacer: Replacer) -> Any:
         return [_in_value(part, field, replacer) for part in value]
     if not isinstance(value, dict) or field == "inputs":
         return value
+    if field == "upstream":
+        return {job: _in_value(outputs, "outputs", replacer) for job, outputs in value.items()}
+    if field == "outputs":
+        return {
+            replacer.replace(name): _in_value(part, field, replacer.for_data())
+            for name, part in value.items()
+        }
     return {
-        replacer.replace(key) if field == "outputs" else key: _in_value(
-            part, field if is_output else key, replacer
-        )
-        for key, part in value.items()
+        key: _in_value(part, field if is_output else key, replacer) for key, part in value.items()
     }
 
 

@@ -29,6 +29,8 @@ OUTPUT: Final = frozenset(
 """Fields with what runs wrote. A word there may mean anything, so only a `Redaction` changes it."""
 CAUSES: Final = frozenset({"error", "cause", "cause_line", "failure_cause"})
 """Fields that hold either what a run wrote, or a sentence of Chronos that may name a person."""
+_BEFORE_WORD: Final = r"\x1b\[[0-9;]*[mK]|\\[nrt]|%[0-9A-Fa-f]{2}|(?<!\w)"
+"""What can precede a word in output: a color code, an escape, or anything but a letter."""
 DEFINITIONS: Final = frozenset({"config", "body"})
 """Fields with documents that can be applied again.
 
@@ -79,20 +81,29 @@ def names_people(field: str) -> bool:
 
 
 def name_replacer(names: Sequence[str], pseudonym: str) -> Replacer:
-    """Return what replaces names in output where they are words, also in paths and addresses."""
-    word = _word_in_output(names)
+    r"""Return what replaces names in output where they are words, also in paths and addresses.
+
+    Letter case matters, except in an email address.
+
+    >>> replacer = name_replacer(["ann", "b@x.org"], "P")
+    >>> replacer.replace("\x1b[Kann a\\nann %2Fann B%40X.org Ann anna")
+    '\x1b[KP a\\nP %2FP P Ann anna'
+    """
+    choices = "|".join(map(_name_pattern, sorted(names, key=len, reverse=True)))
+    word = re.compile(rf"({_BEFORE_WORD})(?:{choices})(?!\w)")
+    literals = [part for name in names for part in (("@", "%40") if "@" in name else (name,))]
 
     def find(text: str) -> list[tuple[int, int]]:
-        if not any(name in text for name in names):
+        if not any(literal in text for literal in literals):
             return []
         return [(match.end(1), match.end()) for match in word.finditer(text)]
 
-    return Replacer(find, pseudonym, names)
+    return Replacer(find, pseudonym, literals)
 
 
-def _word_in_output(names: Sequence[str]) -> re.Pattern[str]:
-    choices = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-    return re.compile(rf"(\x1b\[[0-9;]*m|(?<!\w))(?:{choices})(?!\w)")
+def _name_pattern(name: str) -> str:
+    pattern = re.escape(name)
+    return f"(?i:{pattern.replace('@', '(?:@|%40)')})" if "@" in name else pattern
 
 
 class Eraser:
@@ -117,7 +128,7 @@ class Eraser:
         self.escaped = msgspec.json.encode(name)[1:-1]
         word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
         self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
-        self._log_word = _word_in_output([name])
+        self._log_word = re.compile(rf"(\x1b\[[0-9;]*m|(?<!\w)){re.escape(name)}(?!\w)")
         # Matches the phrases with which Chronos names people in reasons and errors.
         self._phrase = re.compile(
             rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"

@@ -16,6 +16,7 @@ from msgspec import structs
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import Incident
 from engine.model.jobs.health import LastRun
+from engine.model.runs.redaction import Replacer
 from engine.model.runs.work import WorkRecord
 from engine.state.state import State
 
@@ -25,15 +26,15 @@ Quotations: TypeAlias = dict[str, dict[str, str]]
 
 def find_quotations(
     state: State,
-    replace: Callable[[str], str],
+    replacer: Replacer,
     runs: Mapping[ExecutionId, tuple[JobId, Instant]],
     incidents: Collection[str],
 ) -> Quotations:
     """Return what changes in the records of some runs, given with their job and fire time."""
     found: Quotations = {}
 
-    def note(key: str, text: str) -> str:
-        if (new := replace(text)) != text:
+    def note(key: str, text: str, *, is_data: bool = False) -> str:
+        if (new := (replacer.for_data() if is_data else replacer).replace(text)) != text:
             found.setdefault(key, {})[_digest(text)] = new
         return text
 
@@ -59,7 +60,7 @@ def replace_quotations(state: State, quotations: Quotations) -> None:
                 records[key] = _rewritten(records[key], partial(_new_text, texts))
 
 
-def _new_text(texts: Mapping[str, str], old: str) -> str:
+def _new_text(texts: Mapping[str, str], old: str, **_: bool) -> str:
     return texts.get(_digest(old), old)
 
 
@@ -68,7 +69,7 @@ def _digest(text: str) -> str:
 
 
 def _rewritten(
-    record: Incident | WorkRecord | LastRun, change: Callable[[str], str]
+    record: Incident | WorkRecord | LastRun, change: Callable[..., str]
 ) -> Incident | WorkRecord | LastRun:
     if isinstance(record, Incident):
         affected = {
@@ -77,7 +78,9 @@ def _rewritten(
         }
         return structs.replace(record, cause=change(record.cause), affected=affected)
     if record.outputs:
-        outputs = {change(name): change(text) for name, text in record.outputs.items()}
+        outputs = {
+            change(name): change(text, is_data=True) for name, text in record.outputs.items()
+        }
         record = structs.replace(record, outputs=outputs)
     if isinstance(record, WorkRecord):
         return structs.replace(record, reason=change(record.reason))

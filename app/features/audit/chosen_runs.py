@@ -131,7 +131,7 @@ def search(
         ).fetchall()
         open_ids = [run.id for run in open_runs]
         for unknown in sorted({*selection.runs} - {run for (run,) in known} - {*open_ids}):
-            raise not_found("runs", unknown, "give the ID of a run that started in the period")
+            raise not_found("run", unknown, "give the ID of a run that started in the period")
         # A workflow that is still running keeps the output of its steps, and records it again.
         steps = {run for (run,) in db.execute(_STEPS, {"runs": open_ids}).fetchall()}
         examples = _search_rows(history, db, replacer, is_limited)
@@ -184,7 +184,7 @@ def _namespaces(db: duckdb.DuckDBPyConnection, patterns: list[str]) -> list[str]
     names = [name for (name,) in db.execute(known).fetchall()] if patterns else []
     for pattern in patterns:
         if pattern != "*" and not any(fnmatchcase(name, pattern) for name in names):
-            raise not_found("namespaces", pattern, "give a name, or a pattern such as pay-*")
+            raise not_found("namespace", pattern, "give a name, or a pattern such as pay-*")
     return [name for name in names if any(fnmatchcase(name, pattern) for pattern in patterns)]
 
 

@@ -28,7 +28,9 @@ Jobs = Annotated[
 Namespaces = Annotated[
     list[str] | None,
     typer.Option(
-        "--namespace", "-n", help="Change the output of runs in this namespace, or pattern."
+        "--namespace",
+        "-n",
+        help="The namespace of --job. Alone, it chooses all runs in a namespace, or pattern.",
     ),
 ]
 Since = Annotated[str, typer.Option("--since", help="Only runs that started from this time on.")]
@@ -56,8 +58,8 @@ def erase(
     """
     request: types.ErasePerson = {"person": person}
     if run or job or namespace or since or until:  # an earlier release rejects these fields
-        request["runs"], request["jobs"] = run or [], job or []
-        request["namespaces"] = namespace or []
+        request["runs"] = run or []
+        request["jobs"], request["namespaces"] = _jobs_and_namespaces(run, job, namespace)
         request["since"], request["until"] = as_rfc3339(since), as_rfc3339(until)
     if dry_run:
         request["dry_run"] = True
@@ -68,6 +70,7 @@ def erase(
     matched = done.get("matched_records")  # an earlier release does not report it
     if dry_run:
         write(f"{person} would be replaced in {count_records(matched or 0)} of the audit log")
+        write("If their account exists, delete it first." if matched else "Check the spelling.")
     elif matched == 0:
         write(f"No audit record names {person}: check the spelling, or it was erased before.")
         write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
@@ -99,14 +102,20 @@ def redact(
     """
     if not (run or job or namespace):
         raise typer.BadParameter("choose the runs with --run, --job or --namespace")
+    jobs, namespaces = _jobs_and_namespaces(run, job, namespace)
+    text = prompt_secret("Text to redact")
+    if "\n" in text:
+        write(
+            "The text has several lines, and is searched as a whole. Give one password at a time."
+        )
     request: types.RedactText = {
         "runs": run or [],
-        "jobs": job or [],
-        "namespaces": namespace or [],
+        "jobs": jobs,
+        "namespaces": namespaces,
         "since": as_rfc3339(since),
         "until": as_rfc3339(until),
         "dry_run": dry_run,
-        "text": prompt_secret("Text to redact"),
+        "text": text,
     }
     with connected(context, patience_s=PATIENCE_S) as client:
         done = client.audit.redact_text(request)
@@ -119,13 +128,34 @@ def redact(
         refuse("some of the chosen runs were left out, so the text may still be readable")
 
 
+def _jobs_and_namespaces(
+    runs: list[str] | None, jobs: list[str] | None, namespaces: list[str] | None
+) -> tuple[list[str], list[str]]:
+    """Return the chosen jobs and namespaces. As in other commands, a namespace qualifies names.
+
+    >>> _jobs_and_namespaces(None, ["load", "pay/send"], ["shop"])
+    (['shop/load', 'pay/send'], [])
+    """
+    if not (namespaces and (runs or jobs)):
+        return jobs or [], namespaces or []
+    if len(namespaces) > 1:
+        raise typer.BadParameter("with --job or --run, give at most one --namespace")
+    return [
+        job if "/" in job or job.startswith("job_") else f"{namespaces[0]}/{job}"
+        for job in jobs or ()
+    ], []
+
+
 def _describe(output: types.OutputChanges, is_preview: bool) -> Iterator[str]:
     verb = "would be" if is_preview else "was"
     yield f"The output of {counted(output['runs'], 'run')} {verb} changed."
     if output["jobs"]:
         yield from rows(output["jobs"], ("job", "runs", "logs", "example"), whole=("example",))
     if count := output["unread_logs"]:
-        yield f"Not searched, but changed wherever a copy exists: {counted(count, 'log')}."
+        yield (
+            f"Not searched, but changed wherever a copy exists: {counted(count, 'log')}. They are "
+            "in cold storage or on other machines, or the time for the search ran out."
+        )
     if count := output["held_runs"]:
         yield f"Left out: {counted(count, 'run')} under a legal hold. Lift it, and repeat this."
 

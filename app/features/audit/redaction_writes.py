@@ -101,7 +101,7 @@ class Redactor:
             )
             quotations = await run_in_threadpool(
                 node.view.find_quotations,
-                replacer_of(text, pseudonym).replace,
+                replacer_of(text, pseudonym),
                 {run.id: (run.job_id, run.fire_us) for run in batch},
                 {incident for run in batch for incident in incidents.get(run.id, ())},
             )

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
+from engine.model.credentials.redaction import HIDDEN
 
 EXAMPLE_CONTEXT: Final = 60
 """The characters that an example shows on each side of a replacement."""
@@ -69,6 +70,10 @@ class Replacer(NamedTuple):
             parts.append(text[position:start])
             position = end
         return self.replacement.join([*parts, text[position:]])
+
+    def for_data(self) -> Replacer:
+        """Return the replacer for the values of outputs. A dependent refuses those with `***`."""
+        return self._replace(replacement=HIDDEN)
 
     def example(self, text: str) -> str:
         """Return the first line that changes as it will read, or "" if none does."""

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection, Mapping
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.kinds.user import Identity
-from engine.model.runs.redaction import ErasureScope, Redaction
+from engine.model.runs.redaction import ErasureScope, Redaction, Replacer
 from engine.proof.head import AuditHead
 from engine.state.messages.audit import AuditCheck
 from engine.state.quoted_output import Quotations, find_quotations
@@ -65,13 +65,13 @@ class SecurityView(BaseView):
 
     def find_quotations(
         self,
-        replace: Callable[[str], str],
+        replacer: Replacer,
         runs: Mapping[ExecutionId, tuple[JobId, Instant]],
         incidents: Collection[str],
     ) -> Quotations:
         """Return what a replacement in the output of some runs changes in the state."""
         with self._lock:
-            return find_quotations(self._state, replace, runs, incidents)
+            return find_quotations(self._state, replacer, runs, incidents)
 
     def erased_at(self, person: str) -> Instant:
         """Return when the name behind a pseudonym was erased, or 0 if long ago or never."""

@@ -11,6 +11,7 @@ from engine.core.clock import SystemClock
 from engine.core.errors import NotReady
 from engine.logs.frames import Stream, encode_text
 from engine.logs.store import LogId
+from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.report import AttemptReport
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.messages.cluster import RegisterNode
@@ -52,6 +53,18 @@ def has_name(node, run, name="max"):
     found = {name in node.log(run), name in node.rows(run)}
     assert len(found) == 1, "the log and the history disagree"
     return found.pop()
+
+
+async def test_an_output_is_hidden_so_that_no_dependent_takes_a_pseudonym_for_data(node):
+    run = await node.start(schedule="@manually")
+    dependent = {"name": "next", "namespace": "shop", "schedule": "@yearly", "command": "x"}
+    await node.post("jobs", dependent | {"dependencies": ["load"]})
+    report = AttemptReport().with_values([("aggregate", "max", "")])
+    node.end(run, "done", outcome=AttemptOutcome.SUCCESS, error="", report=report)
+    await member_of(node, "shop")
+    await erase(node)
+    assert '"aggregate":"***"' in node.state()
+    assert '"aggregate":"***"' in node.rows(run)
 
 
 @pytest.mark.main_path

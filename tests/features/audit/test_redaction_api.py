@@ -1,6 +1,7 @@
 """Redacting a text, or erasing a name, in the output of chosen runs."""
 
 import asyncio
+import json
 import threading
 
 import duckdb
@@ -71,6 +72,19 @@ async def test_the_outputs_that_a_dependent_would_receive_are_redacted(node):
     assert SECRET in node.state()
     await node.redact(runs=[run])
     assert "hunter" not in node.state()
+
+
+async def test_the_request_that_was_built_from_an_output_is_redacted(node):
+    run = await node.run()
+    with node.door.history.exclusive_transaction() as db:
+        db.execute("UPDATE executions SET url = ?", [f"https://example.com/?key={SECRET}"])
+        db.execute(
+            "INSERT INTO replay_changes BY NAME SELECT raft_index, raft_pos, recorded_at, "
+            "id AS execution_id, ? AS change FROM executions",
+            [json.dumps({"options": {"env": {"DSN": f"db://app:{SECRET}@host"}}})],
+        )
+    await node.redact(runs=[run])
+    assert "hunter" not in node.rows()
 
 
 async def test_a_text_that_an_excerpt_cuts_is_redacted(node):
