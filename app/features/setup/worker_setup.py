@@ -80,8 +80,8 @@ class WorkerSetup:
             options = dataclasses.replace(
                 self, config=service.config.path, name=name, labels=list(dict.fromkeys(labels))
             )
-            # Beside a node, each installation has a new token. A new key would end the commands.
-            keeps_key = bool(node_name) and not replace and self._is_member(token, name)
+            # With another key, the worker could not take over the running commands.
+            keeps_key = not replace and self._is_member(token, name)
             with service.reinstall():
                 join_worker(options, token, replace=replace, keeps_key=keeps_key)
                 stored = read_generated(file)
