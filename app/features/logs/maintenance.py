@@ -41,7 +41,7 @@ class LogMaintenance:
         self._applied_removals: object = None
         self._fetched_holds: dict[str, object] = {}
         """By node, the legal holds whose logs have all been fetched from it."""
-        self._has_fetched = False
+        self._compared_peers: set[str] = set()
         self._unerased: dict[str, list[LogId]] = {}
         """By pseudonym, the logs that were still being written when the others were erased."""
 
@@ -84,9 +84,10 @@ class LogMaintenance:
                 await self._fetch_missing(member.node, url)
             except ChronosError:  # the next round covers the same period
                 is_complete = False
-        if is_complete and not self._has_fetched and self._node.peers.members():
-            log.info("logs fetched from the other nodes")
-            self._has_fetched = True
+                continue
+            if member.node not in self._compared_peers:
+                log.info("logs fetched from another node", peer=member.node)
+                self._compared_peers.add(member.node)
         await asyncio.to_thread(self._erase)
         return is_complete
 
