@@ -40,7 +40,7 @@ class Machine:
         self._process = None
         self._options = [
             *(f"--directory={root}", f"--machine={self._id}", f"--hostname={name}"),
-            *("--quiet", "--boot", "--register=no", "--keep-unit", "--console=passive"),
+            *("--quiet", "--boot", "--register=no", "--keep-unit", "--console=read-only"),
             *("--link-journal=no", "--resolv-conf=off", "--timezone=off", "--bind-ro=/usr"),
             f"--network-namespace-path=/proc/{network_pid}/ns/net",
             *(f"--bind={source}:{path}" for path, source in binds.items()),
