@@ -27,6 +27,7 @@ from engine.dispatch.commands.process import Exit, HandoverTerms, Process
 from engine.dispatch.commands.shim import RECORDED, TERMINATE
 from engine.dispatch.commands.shim_pool import ShimHandle, owner_lock
 from engine.dispatch.commands.succession import RESULT, SOCKET
+from engine.logs.space import Disk
 
 log = structlog.get_logger(__name__)
 
@@ -115,6 +116,11 @@ class Handover:
             yield
         finally:
             self._processes.discard(process)
+
+    def has_room(self) -> bool:
+        """Return whether the disk has the inodes for each command's socket and result."""
+        disk = Disk.of(self._folder.parent)
+        return not disk.total.files or disk.free.files > 2 * len(self._processes)
 
     def begin(self) -> None:
         """Leave the running commands, and any that still start, unless they are terminating."""

@@ -2,6 +2,7 @@
 
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 
 import pytest
@@ -11,6 +12,7 @@ from engine.logs.frames import END, Stream, encode_text
 from engine.logs.space import HEADROOM_SHARE, Disk
 from engine.logs.store import FOLDER, LogId, LogStore
 from tests.kit.cluster import HTTP, Cluster, wait_for
+from tests.kit.command_jobs import RecordedCommand, ended
 from tests.kit.disks import fill, small_disk
 from tests.kit.workers import WorkerProcess
 
@@ -46,10 +48,10 @@ def start_nodes(tmp_path, stack):
 
 @pytest.fixture
 def start_worker(tmp_path, stack):
-    def start(nodes):
+    def start(nodes, **environment):
         stack.enter_context(small_disk(tmp_path / "w1", MEGABYTES, INODES))
         (tmp_path / "w1/worker.log").symlink_to(tmp_path / "w1.log")
-        worker = WorkerProcess(tmp_path, "w1", *nodes.nodes).start()
+        worker = WorkerProcess(tmp_path, "w1", *nodes.nodes).start(**environment)
         stack.callback(worker.stop)
         return worker
 
@@ -166,6 +168,25 @@ def test_a_worker_limits_the_logs_that_a_full_node_refuses(start_nodes, start_wo
     latest = run(node, "load")
     other.unlink()
     wait_for(lambda: len(log_of(node, latest)) == LOG_BYTES)
+
+
+def test_a_worker_without_inodes_lets_its_command_finish(start_nodes, start_worker, tmp_path):
+    nodes = start_nodes(1)
+    node = nodes.leader()
+    worker = start_worker(nodes, CHRONOS_SERVICE_DIRECTORY=str(tmp_path / "w1"))
+    command = RecordedCommand(node, tmp_path, **ON_WORKER)
+    run_id = command.start(node)
+    with suppress(OSError):
+        for number in range(INODES):
+            (tmp_path / f"w1/other-{number}").touch()
+    with ThreadPoolExecutor() as threads:
+        stopping = threads.submit(worker.stop)
+        wait_for(lambda: "no inodes are free" in worker.log())
+        command.finish()
+        assert stopping.result() == 0
+    assert ended(node, run_id)["status"] == "success"
+    worker.start()
+    wait_for(lambda: worker.log().count("worker registered") == 2)
 
 
 def test_a_node_fetches_the_logs_that_it_missed(start_nodes):

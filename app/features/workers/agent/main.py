@@ -124,6 +124,9 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
     def stop_or_restart() -> None:
         if systemd_kills_commands():  # which would not let them clean up
             program.expect_no_successor()
+        elif handover and not handover.has_room():
+            log.error("commands cannot be left to the next worker, because no inodes are free")
+            program.expect_no_successor()
         stop.set()
 
     loop.add_signal_handler(signal.SIGTERM, stop_or_restart)
