@@ -80,9 +80,14 @@ class Shim:
         signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
         self._succession: Succession | None = None
+        self._lease_until = float("inf")
+        # A fork copies each page that it first writes. These calls do that ahead of the fire time.
+        self._poll(control, 0)
+        self._is_owner_alive()
+        self._reap()
         self._spec, self._kept = _receive_command(control)
         self._began_at = time.monotonic()
-        self._lease_until: float = self._spec["lease_until"]
+        self._lease_until = self._spec["lease_until"]
 
     def run(self) -> None:
         """Run the command, and report how it ended, as the fields of an `Exit`."""

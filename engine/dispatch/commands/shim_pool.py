@@ -14,7 +14,7 @@ import sys
 from collections import deque
 from collections.abc import AsyncIterator
 from functools import cache
-from pathlib import Path
+from importlib.machinery import SourceFileLoader
 from typing import Final, NamedTuple
 
 import structlog
@@ -40,20 +40,23 @@ PROCESSES_PER_SPARE: Final = 16
 REQUESTS_MAX: Final = 64
 """The most requests that await a response. They must fit into the socket's buffer."""
 
-_SOURCES = {
-    module.__name__: Path(str(module.__file__)).read_bytes()
+_MODULES = {
+    module.__name__: SourceFileLoader(module.__name__, str(module.__file__)).get_code(
+        module.__name__
+    )
     for module in (libc, processes, descriptors, succession, shim, fork_server)
 }
 """The fork server's modules, in the order of their imports.
 
-They are read now, because an upgrade may replace the files before the server starts.
+They are read now, because an upgrade may replace the files before the server starts. Compiling
+them there would scatter its free memory, so that each shim would copy more pages.
 """
 _LOADER: Final = """# Chronos: fork server or shim
 import marshal, sys
 with open(int(sys.argv[1]), "rb") as file:
-    for name, source in marshal.load(file).items():
+    for name, code in marshal.load(file).items():
         module = sys.modules[name] = type(sys)(name)
-        exec(source, vars(module))
+        exec(code, vars(module))
 module.main(*map(int, sys.argv[2:]))
 """
 
@@ -242,7 +245,7 @@ class _Server:
             self.channel, remote = socket.socketpair()
             on_error.enter_context(self.channel)
             always.enter_context(remote)
-            sources = anonymous_file(marshal.dumps(_SOURCES))
+            sources = anonymous_file(marshal.dumps(_MODULES))
             always.callback(os.close, sources)
             files = sources, remote.fileno(), owner_lock()
             self.process = subprocess.Popen(

@@ -1,6 +1,7 @@
 """A command outlives its worker, and the next one gets its output and its result."""
 
 import asyncio
+import inspect
 import os
 import signal
 import subprocess
@@ -134,8 +135,8 @@ def folder(tmp_path):
 
 @pytest.fixture
 def short_wait(monkeypatch):
-    source = shim_pool._SOURCES[succession.__name__] + b"\nWAIT_S = 0.1"
-    monkeypatch.setitem(shim_pool._SOURCES, succession.__name__, source)
+    source = inspect.getsource(succession) + "\nWAIT_S = 0.1"
+    monkeypatch.setitem(shim_pool._MODULES, succession.__name__, source)
 
 
 @pytest.mark.parametrize("ends_meanwhile", [False, True])
