@@ -30,7 +30,7 @@ OUTPUT: Final = frozenset(
 CAUSES: Final = frozenset({"error", "cause", "cause_line", "failure_cause"})
 """Fields that hold either what a run wrote, or a sentence of Chronos that may name a person."""
 _BEFORE_WORD: Final = r"\x1b\[[0-9;]*[mK]|\\[nrt]|%[0-9A-Fa-f]{2}|(?<!\w)"
-"""What can precede a word in output: a color code, an escape, or anything but a letter."""
+"""The text before a word in output: a color code, an escape, or anything but a letter."""
 DEFINITIONS: Final = frozenset({"config", "body"})
 """Fields with documents that can be applied again.
 
