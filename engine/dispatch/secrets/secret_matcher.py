@@ -11,6 +11,7 @@ import re
 from base64 import b64encode, urlsafe_b64encode
 from collections.abc import Iterable, Iterator
 from typing import Final, TypeAlias
+from urllib.parse import unquote
 
 from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.text_views import TextView
@@ -38,6 +39,10 @@ _PASSWORD: Final = re.compile(
     r"://[^\s/:]*:([^\s/]+)@|(?:^|[\s?&;])(?:password|pwd)=(?:'([^']+)'|([^\s&;]+))", re.IGNORECASE
 )
 _WEB_URL: Final = re.compile(r"https?://(?:([^\s/@:]*)@)?[^\s/?]*(\S*)", re.IGNORECASE)
+_HEXADECIMAL: Final = re.compile(r"(?=.*[a-f])[0-9a-f-]+", re.IGNORECASE)
+_WORD_BOUNDARY: Final = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z])")
+_WORD_LENGTH: Final = 5
+"""Names have at most one unmarked word boundary in so many characters. Random text has two."""
 
 
 class SecretMatcher:
@@ -158,10 +163,11 @@ def passwords_in(secret: str) -> Iterator[str]:
 
 
 def _is_token(part: str) -> bool:
-    """Return whether a part of a URL is long, and has digits or mixed case among its letters."""
-    has_digit = any(map(str.isdigit, part))
-    has_mixed_case = part not in (part.lower(), part.upper())
-    return len(part) >= WRAPPED_MIN and (has_digit or has_mixed_case) and not part.isdigit()
+    """Return whether a part of a URL is long and looks random, unlike a name or a date."""
+    if len(part) < WRAPPED_MIN:
+        return False
+    looks_random = len(_WORD_BOUNDARY.findall(unquote(part))) * _WORD_LENGTH > len(part)
+    return looks_random or _HEXADECIMAL.fullmatch(part) is not None
 
 
 def _plain_forms(secret: str) -> set[str]:

@@ -7,6 +7,7 @@ import random
 import re
 from base64 import b64encode, encodebytes
 from itertools import pairwise
+from string import ascii_letters, digits
 from urllib.parse import quote, quote_plus
 
 import msgspec
@@ -22,6 +23,7 @@ from engine.dispatch.secrets.redactor import (
     redact_data,
     redact_result,
 )
+from engine.dispatch.secrets.secret_matcher import passwords_in
 from tests.engine.dispatch.test_secrets import report
 from tests.engine.dispatch.test_worker_isolation import request
 
@@ -191,7 +193,6 @@ def test_a_secret_that_a_shell_has_quoted_is_masked(quoted):
             "GET of ?key=0123456789abcdef.",
             "GET of ?key=***.",
         ),
-        ("https://a.invalid/incoming-webhooks/a", "incoming-webhooks", "incoming-webhooks"),
         ("tok_12345", "a tok\x1b[01;31m\x1b[K_123\x1b[m\x1b[K45.", "a ***."),
         ("tok_12345", "a \x1b[1mtok_\x1b(B\x1b[m12345\x1b[0m\n", "a \x1b[1m***\x1b[0m\n"),
         ("tok_" + "1234567890" * 3, "(tok_12\x1b[1m34567890\n" + "1234567890" * 2 + ")", "(***)"),
@@ -203,6 +204,33 @@ def test_a_password_alone_a_colored_secret_and_octal_escapes_are_masked(secret, 
     assert streamed(text, [secret]) == expected
     for split in range(1, len(text)):
         assert streamed([text[:split], text[split:]], [secret]) == expected
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "incoming-webhooks",
+        "reports-export-2026",
+        "getCustomerOrders",
+        "getOrdersByCustomerId",
+        "sales_2026-01-02.csv",
+        "2026-01-02T10%3A00%3A00Z",
+        "2026-01-02-000001",
+    ],
+)
+def test_a_name_or_a_date_in_a_secret_url_stays_readable(name):
+    assert redact(f"reading {name}.", [f"https://a.invalid/{name}?a=b"]) == f"reading {name}."
+
+
+@pytest.mark.parametrize(
+    ("alphabet", "length"),
+    [(ascii_letters + digits, 24), (ascii_letters + digits + "-_", 68), ("0123456789abcdef", 32)],
+)
+def test_nearly_every_random_token_in_a_url_is_found(alphabet, length):
+    choices = random.Random(1).choices
+    tokens = ["".join(choices(alphabet, k=length)) for _ in range(1000)]
+    missed = [token for token in tokens if not [*passwords_in(f"https://a.invalid/{token}")]]
+    assert len(missed) <= 10
 
 
 def test_the_password_of_a_url_stays_in_data():
