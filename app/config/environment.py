@@ -59,7 +59,10 @@ def has_node_url() -> bool:
 
 
 def service_directory() -> Path | None:
-    """Return the default data directory if a unit of this release has started this process."""
+    """Return the default data directory if a unit of this release has started this process.
+
+    Such a unit also restarts a process that asks for it, and spares the commands of a worker.
+    """
     name = os.environ.get("CHRONOS_SERVICE_DIRECTORY")
     return Path(name) if name else None
 

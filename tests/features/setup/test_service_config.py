@@ -7,7 +7,7 @@ import pytest
 from app.config.component_settings import command_settings
 from app.config.generated import SETTINGS, write_generated
 from app.config.load import load_config, worker_data_dir
-from app.config.service_defaults import node_paths
+from app.config.service_defaults import node_paths, unconfigured_worker_directory
 from app.features.setup.protocol import SetupError
 from app.features.setup.service_config import ServiceConfig
 from engine.core.errors import InvalidDocument
@@ -95,6 +95,16 @@ def test_a_unit_that_was_copied_by_hand_finds_a_node_that_is_set_up(file, tmp_pa
     assert node_paths(file.path, None) == (file.path, directory)
     file.path.write_text("cluster: {data_dir: /srv/other}")
     assert node_paths(file.path, None) == (file.path, None)
+
+
+@pytest.mark.parametrize("name", ["workers", "Worker", "wroker"])
+def test_a_unit_that_was_copied_by_hand_refuses_a_misspelled_section(file, monkeypatch, name):
+    monkeypatch.setenv("CHRONOS_SERVICE_DIRECTORY", "/srv/worker")
+    file.path.write_text("logging: {level: debug}")
+    assert unconfigured_worker_directory(file.path) == Path("/srv/worker")
+    file.path.write_text(f"{name}: {{dispatcher: {{commands: {{modes: [sandbox]}}}}}}")
+    with pytest.raises(InvalidDocument, match=name):
+        unconfigured_worker_directory(file.path)
 
 
 def test_a_worker_does_not_share_a_private_file(file):
