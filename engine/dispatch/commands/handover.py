@@ -11,6 +11,7 @@ import contextlib
 import marshal
 import math
 import os
+import signal
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -21,10 +22,10 @@ import structlog
 from msgspec import structs
 
 from engine.core.system.descriptors import receive_descriptors, send_descriptors
-from engine.core.system.processes import start_time
+from engine.core.system.processes import descendants, send, start_time
 from engine.dispatch.commands.order import Order
 from engine.dispatch.commands.process import Exit, HandoverTerms, Process
-from engine.dispatch.commands.shim import RECORDED, TERMINATE
+from engine.dispatch.commands.shim import GRACE_S, RECORDED, TERMINATE
 from engine.dispatch.commands.shim_pool import ShimHandle, owner_lock
 from engine.dispatch.commands.succession import RESULT, SOCKET
 from engine.logs.space import Disk
@@ -178,10 +179,13 @@ def _take_over(path: Path) -> FoundCommand | None:
 def _terminate(shim: LiveShim) -> None:
     """End a command before the worker registers without it, because the cluster then repeats it."""
     with shim.handle.control as control, contextlib.suppress(OSError):
-        control.settimeout(RESPONSE_S)
+        control.settimeout(GRACE_S)  # the other commands wait for this worker meanwhile
         control.sendall(TERMINATE)
-        while control.recv(1 << 16):
-            pass
+        try:
+            while control.recv(1 << 16):
+                pass
+        except TimeoutError:
+            send(descendants(shim.handle.pid), signal.SIGKILL)
         control.sendall(RECORDED)
     for descriptor in (shim.stdout, shim.stderr, shim.note, shim.output_file):
         if descriptor is not None:

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import msgspec
 import pytest
@@ -259,6 +260,20 @@ async def test_a_command_that_cannot_be_read_ends_and_the_others_are_taken_over(
     ran, _ = await finish(folder)
     assert ran.exit_status == 0
     assert (other / "terminated").exists()
+
+
+async def test_a_command_that_cannot_be_read_is_killed_if_it_ignores_sigterm(folder, monkeypatch):
+    monkeypatch.setattr("engine.dispatch.commands.handover.GRACE_S", 0.1)
+    worker = Worker(folder)
+    terms = worker.handover.terms
+    worker.handover.terms = lambda *given: terms(*given)._replace(note=b"{}")
+    order = order_in(folder, "trap '' TERM; echo $$ > command")
+    await worker.leave(await worker.start(order))
+    await wait_for_orphans(folder)
+    assert Worker(folder).runner.take_over() == []
+    command = Path("/proc", (folder / "command").read_text().strip())
+    async with asyncio.timeout(2):
+        await until(lambda: not command.exists())
 
 
 async def test_a_result_that_cannot_be_saved_waits_in_memory(folder):
