@@ -51,6 +51,8 @@ _MODULES = {
 They are read now, because an upgrade may replace the files before the server starts. Compiling
 them there would scatter its free memory, so that each shim would copy more pages.
 """
+_PYTHON: Final = os.path.realpath(sys.executable)
+"""The interpreter that understands this bytecode, even if a link is moved to another version."""
 _LOADER: Final = """# Chronos: fork server or shim
 import marshal, sys
 with open(int(sys.argv[1]), "rb") as file:
@@ -249,7 +251,7 @@ class _Server:
             always.callback(os.close, sources)
             files = sources, remote.fileno(), owner_lock()
             self.process = subprocess.Popen(
-                [sys.executable, "-I", "-S", "-B", "-c", _LOADER, *map(str, files)],
+                [_PYTHON, "-I", "-S", "-B", "-c", _LOADER, *map(str, files)],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 cwd="/",
