@@ -17,7 +17,7 @@ from app.node.context import NodeContext
 from app.node.disk_space import is_open_log
 from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.containment import contained
-from engine.core.errors import ChronosError, NotReady
+from engine.core.errors import ChronosError
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import NO_LIMIT, LogFile, LogId
 from engine.model.erasure import name_replacer
@@ -108,6 +108,7 @@ class LogMaintenance:
         holds, before = node.view.resources(HOLD), (NO_LIMIT, "")
         if not holds or holds == self._fetched_holds.get(peer):
             return
+        failures = 0
         while files := await copier.listed_by(url, 0, before):
             missing = await asyncio.to_thread(self._missing, files)
             held = await asyncio.to_thread(held_runs_among, node, [file.id for file in missing])
@@ -115,9 +116,12 @@ class LogMaintenance:
                 if file.id.execution_id in held:
                     await copier.fetch(file.id)
                     if not await asyncio.to_thread(self._store.size, file.id):
-                        raise NotReady(f"the held log {file.id} could not be fetched")
+                        failures += 1
             before = files[-1].position
-        self._fetched_holds[peer] = holds
+        if failures:  # the next round tries again
+            log.warning("held logs could not be fetched", peer=peer, logs=failures)
+        else:
+            self._fetched_holds[peer] = holds
 
     async def _fetch_missing(self, peer: str, url: str) -> None:
         """Fetch what a node has received since the last comparison, newest first, while it fits."""
