@@ -4,7 +4,10 @@ from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     requires=("logs",),
-    routes=(Routes("api:router", under=("/api/v1/audit",)),),
+    routes=(
+        Routes("api:router", under=("/api/v1/audit",)),
+        Routes("erasure_api:router", under=("/api/v1/audit/erase", "/api/v1/audit/redact")),
+    ),
     commands=(
         Command("access audit", "cli:app", aliases=("audit",)),
         Command("access hold", "holds_cli:app", aliases=("hold",)),

@@ -1,4 +1,4 @@
-"""Audit log routes: search, export, Merkle proofs, erasure and redaction."""
+"""Audit log routes: search, export, verification and Merkle proofs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from app.api.deps import (
 from app.api.envelope import documents, errors, json_body
 from app.api.job_lookup import find_job_id, lookup_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
-from app.api.routing import ApiRouter, needs
+from app.api.routing import ApiRouter
 from app.auth.audit_events import AccessEvent
 from app.features.audit.formats import EXPORT_FORMATS, ExportFormat, public_record
 from app.features.audit.schemas import (
@@ -34,27 +34,20 @@ from app.features.audit.schemas import (
     AuditState,
     AuditVerdict,
     ConsistencyProof,
-    ErasePerson,
     InclusionProof,
-    PersonErased,
-    RedactText,
     ResolveAuditAlarm,
     SignedHead,
-    TextRedacted,
 )
-from app.features.audit.wiring import audit_tree, audit_verifier, legal_holds
+from app.features.audit.wiring import audit_tree, audit_verifier
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
-from engine.core.ids import sub_request_id
-from engine.guard.caller import KEY_NAME_PREFIX, access_of, address_of
+from engine.guard.caller import access_of, address_of
 from engine.guard.visibility import visibility_of
 from engine.history.audit.queries import AuditFilter, audit_record_pages, latest_audit_records
 from engine.history.audit.tree import AuditPosition
-from engine.model.kinds import KINDS
-from engine.model.runs.redaction import ErasureScope
 from engine.proof.head import AuditHead, fingerprint
-from engine.proof.record import BLOCK, ERASURE, RESOLUTION
+from engine.proof.record import BLOCK, RESOLUTION
 from engine.state.messages import audit as commands
 
 if TYPE_CHECKING:
@@ -69,8 +62,6 @@ router = ApiRouter(
 PROOF: Final = "proof"
 _JOB_NAME: Final = re.compile(r"(?![a-z]+_[0-9a-f]{16})[\w.-]+(?:/[\w.-]+)?")
 """A reference that can be a job's name, unlike an ID or a key such as `secret/shop/token`."""
-ERASURES_MAX: Final = 20
-"""Maximum number of erasure commands that one request proposes for one name."""
 HISTORY_WAIT_S: Final = 60.0
 _RECORD_ID: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
 _NDJSON: Final = "application/x-ndjson"
@@ -264,7 +255,7 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]
     if restart and not is_repeated and verifier.can_continue_signing():
         detail = "a node may still have the signed audit log"
         problem = Problem("restart_signing", detail, "repair the other nodes from that one")
-        _note_conflict(services, actor, RESOLUTION)
+        note_conflict(services, actor, RESOLUTION)
         raise Refusal("CONFLICT", f"signing was not restarted: {detail}", [problem])
     blanks = await run_in_threadpool(verifier.unproven_blanks) if accepts else []
     accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
@@ -273,7 +264,7 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]
     return answer(await run_in_threadpool(_verification_status, services, accepts))
 
 
-def _note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
+def note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
     """Audit a refusal that never reaches the Raft log as a rejected command."""
     services.attempts.note(
         AccessEvent(action, str(actor), address_of(actor), target, code="CONFLICT")
@@ -357,112 +348,8 @@ async def prove_consistency(
     )
 
 
-@router.post(
-    "/redact",
-    responses=errors(400, 403, 404, 409, 503),
-    openapi_extra=json_body(RedactText),
-)
-@needs("admin:users")
-async def redact_text(request: Request) -> Reply[TextRedacted]:
-    """Replace a text with *** in the logs and other output of chosen runs, except held ones."""
-    from app.features.audit.redaction_writes import NOT_REDACTED, redact_secret  # rarely used
-    from engine.dispatch.secrets.secret_matcher import SECRET_MIN  # rarely used
-
-    body = await read_model(request, RedactText)
-    limits.REDACTED_TEXT.check(len(body.text), "text")
-    if len(body.text.strip()) < SECRET_MIN:
-        raise invalid("text", "is too short", f"give at least {SECRET_MIN} characters")
-    output = await redact_secret(node_services(request), actor_of(request), body)
-    return answer({"output": output, "remains": list(NOT_REDACTED)})
-
-
-@router.post(
-    "/erase",
-    responses=errors(400, 403, 404, 409, 503),
-    openapi_extra=json_body(ErasePerson),
-)
-@needs("admin:users")
-async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
-    """Erase a former user's name and addresses, and those of their API keys, from the audit.
-
-    The name is also replaced in logs and other output, except those of held runs. Unless runs are
-    chosen, that covers the namespaces in which the person acted or had a role, or all namespaces
-    for an email address or the name of a key.
-    """
-    from app.features.audit.output_erasure import OutputErasure  # rarely used
-    from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
-    from engine.model.erasure import NOT_ERASED  # rarely used
-
-    body = await read_model(request, ErasePerson)
-    name = body.person
-    if not 1 <= len(name) <= 320:
-        raise invalid(
-            "person", "is not a valid name", "use the name as it appears in the audit log"
-        )
-    services, actor = node_services(request), actor_of(request)
-    await services.attempts.flush(whole=True)
-    await _wait_for_history(services)
-    keys = await run_in_threadpool(keys_of, services.history, name)
-    deleted_keys = [
-        KEY_NAME_PREFIX + key_name
-        for key_name in keys
-        if services.view.resource(KINDS["key"].key(key_name)) is None
-    ]
-    holds = node_of(request).get(legal_holds)
-    if hold := await run_in_threadpool(holds.hold_blocking_erasure, [name, *deleted_keys]):
-        message = f"the legal hold {hold.name} protects records that mention {name}"
-        # With the account as its target, a later erasure covers this record too.
-        kind = "key" if name.startswith(KEY_NAME_PREFIX) else "user"
-        _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(KEY_NAME_PREFIX)}")
-        raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
-    matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
-    erasure, person = OutputErasure(services, actor, body), commands.PSEUDONYM
-    output = await erasure.plan(deleted_keys)
-    if not body.dry_run:
-        person = await _erase(services, name, erasure.scope, actor, key)
-        for key_name in deleted_keys:  # keys that still exist have a new owner
-            part = sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
-            await _erase(services, key_name, erasure.scope and ErasureScope(), actor, part)
-        await erasure.carry_out(person)
-    return answer(
-        {
-            "person": person,
-            "matched_records": matched,
-            "matched_keys": deleted_keys,
-            "remains": list(NOT_ERASED),
-            "output": output,
-        }
-    )
-
-
-async def _erase(
-    services: Services, name: str, scope: ErasureScope | None, actor: str, request_id: str
-) -> str:
-    """Repeat an erasure until no audit record has the name, and return the first pseudonym.
-
-    An erasure changes only the records that it lists, and more may be written while it is proposed.
-    """
-    from engine.history.audit.erasure import ErasurePlan, plan_erasure  # rarely used
-
-    person = ""
-    for number in range(ERASURES_MAX):
-        previous = next(reversed([*services.view.erased_names()]), "")
-        await _wait_for_history(services)
-        remaining = await run_in_threadpool(plan_erasure, services.history, name)
-        if person and remaining == ErasurePlan():
-            return person
-        part = sub_request_id(request_id, f"again {number}") if number else request_id
-        command = commands.ErasePerson(
-            name=name, previous=previous, scope=scope, **remaining._asdict()
-        )
-        if not services.gate.proposer.is_supported(command):
-            command = commands.ErasePerson(name=name)
-        pseudonym = await services.gate.proposer.propose(command, actor, part)
-        person = person or pseudonym
-    raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")
-
-
-async def _wait_for_history(services: Services) -> None:
+async def wait_for_history(services: Services) -> None:
+    """Wait until the history has all entries that this node has applied, or raise `NotReady`."""
     index = services.view.applied_index
     if not await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S):
         raise NotReady("this node's history is behind the Raft log; try again, or use another node")
@@ -528,7 +415,7 @@ async def _proof(request: Request, record_filter: AuditFilter, after: int) -> Re
         return namespace in visible if namespace else visible.is_everywhere
 
     head = services.view.audit_head
-    await _wait_for_history(services)
+    await wait_for_history(services)
     lines = proof_lines(services.history, node_of(request).get(audit_tree), after, is_shown, head)
     return _download_response(lines, _NDJSON, "proof")
 
