@@ -52,7 +52,8 @@ def test_a_redaction_reaches_a_node_that_was_down_and_a_restored_one(nodes, tmp_
     backups = tmp_path / "backups"
 
     def leaks(node):
-        responses = [HTTP.get(f"{node.url}/api/v1/{path}").raise_for_status() for path in paths]
+        urls = [f"{node.url}/api/v1/{path}" for path in paths]
+        responses = [HTTP.get(url, timeout=PATIENCE_S).raise_for_status() for url in urls]
         query = {"sql": "SELECT r::VARCHAR FROM runs r UNION SELECT i::VARCHAR FROM incidents i"}
         rows = node.request("POST", "/api/v1/sql", json=query)
         return ["hunter" in text for text in (*(item.text for item in responses), str(rows))]
