@@ -34,7 +34,9 @@ BODIES = {
 """Requests with an optional job in their body, which the route's usual case leaves out."""
 JOB_PARAMETERS = {"job", "job_id", "resource"}
 COMMAND_ARGUMENTS = {
+    "access audit erase": "ann --job $job --dry-run",
     "access audit export": "--on $job",
+    "access audit redact": "--job $job --dry-run",
     "config secret move": "$job --dry-run",
     "delete": "job $new_job",
     "event studio job": "$resource:bin $job",
@@ -68,6 +70,7 @@ COMMAND_ARGUMENTS = {
     "workflow status": "$workflow exe_none",
 }
 """The arguments of the commands that need more than the job, or that change it."""
+STANDARD_INPUT = {"access audit redact": "a leaked text"}
 NOT_LOOKED_UP = {
     # These name a job that need not exist yet.
     *("event studio convert", "import history", "job exec", "job heartbeat"),
@@ -190,8 +193,9 @@ async def test_every_command_resolves_a_job_alike(data, run):
     assert len(commands) > 50
     for name, arguments in commands.items():
 
-        async def send(form, line=f"{name} {arguments}"):
-            result = run(*shlex.split(await spelled(data, line, form)))
+        async def send(form, name=name, arguments=arguments):
+            line = await spelled(data, f"{name} {arguments}", form)
+            result = run(*shlex.split(line), stdin=STANDARD_INPUT.get(name))
             return result.exit_code, VARYING.sub("...", result.output)
 
         problems += await mismatches(name, send, is_repeatable=name.endswith(" list"))
@@ -203,7 +207,7 @@ async def test_every_command_takes_the_namespace_of_a_name_from_its_option(data,
     problems = []
     for name, arguments in job_commands(get_command(app)):
         line = await spelled(data, f"{name} {arguments} -n shop", FORMS["name"])
-        result = run(*shlex.split(line))
+        result = run(*shlex.split(line), stdin=STANDARD_INPUT.get(name))
         is_refused = result.exit_code == 1 or name in SKIPS_UNKNOWN_JOBS
         if not is_refused or "shop/name-" not in result.output:
             problems.append(f"{line}: {result.exit_code} {result.output[:300]}")
