@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from engine.core.clock import DAY_US, HOUR_US
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.dependencies import FIELD
-from engine.model.jobs.job import JobSpec
+from engine.model.jobs.job import JobSpec, unsaved_job
 from engine.model.runs.inputs import run_values_read
 from engine.state.view import View
 
@@ -32,6 +34,20 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
     fires, upstream_fires = view.fires_of(spec, ""), view.fires_of(upstream, "")
     if (fire_us := fires.next_after(view.now_us)) is None:
         return
+    if times := needed_times(unsaved_job(spec), fire_us, 0, unsaved_job(upstream)):
+        wait_us = (upstream_fires.last_before(times[1]) or 0) - fire_us
+        if spec.dependencies and wait_us >= spec.dependencies.timeout_us - HOUR_US > 0:
+            reason = f"{upstream.name} finishes a period {format_duration(wait_us)} after it is due"
+            yield Problem(FIELD, reason, "give both jobs the same covers, or a longer timeout")
+        return
+    if spec.follows_upstream:
+        return
+    following_us = fires.next_after(fire_us) or fire_us
+    needs_all = spec.dependencies and spec.dependencies.every_fire_time
+    is_daily_or_rarer = following_us - fire_us >= DAY_US - HOUR_US
+    if is_daily_or_rarer and not needs_all and upstream_fires.count(fire_us, following_us) > 1:
+        reason = f"{upstream.name} runs more often, and only its latest run is checked"
+        yield Problem(FIELD, reason, "set covers or every_fire_time if the job needs all of them")
     before_us, after_us = (
         upstream_fires.last_before(fire_us + 1),
         upstream_fires.next_after(fire_us),
@@ -39,13 +55,15 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
     if not (before_us and after_us):
         return
     is_as_frequent = (
-        fires.count(before_us, after_us)
-        == upstream_fires.count(fire_us, fires.next_after(fire_us) or fire_us)
-        == 1
+        fires.count(before_us, after_us) == upstream_fires.count(fire_us, following_us) == 1
     )
     if is_as_frequent and 4 * (after_us - fire_us) < after_us - before_us:
         reason = (
             f"{upstream.name} is due {format_duration(after_us - fire_us)} after this job, "
             f"which therefore uses its run from {format_duration(fire_us - before_us)} before"
         )
-        yield Problem(FIELD, reason, f"schedule this job no earlier than {upstream.name}")
+        yield Problem(
+            FIELD,
+            reason,
+            f"schedule this job no earlier than {upstream.name}, or remove its schedule",
+        )

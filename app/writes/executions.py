@@ -364,6 +364,11 @@ class Executions:
                 )
             if was_done:
                 warn("this work had already succeeded, and is done a second time")
+            if was_done and self._view.waited_for_by(job.id):
+                warn(
+                    "the work that depends on it will be out of date; to redo that, use "
+                    f"chronosctl repair {job.namespace}/{job.name} --downstream"
+                )
             return structs.replace(command, was_done=was_done)
         manual = self._context(job, command).with_inputs(command.inputs)
         latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0

@@ -10,6 +10,7 @@ from typing import Final
 
 from app.writes.level import ClusterLevel
 from app.writes.policies import add_warning
+from app.writes.schedule_edits import first_undecided_fire, schedule_handover
 from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.english import abridged_list
 from engine.core.errors import InvalidDocument, Problem
@@ -76,6 +77,17 @@ class FireTimes:
             )
         period_us = period_of(spec, schedule)
         return fire if fire is None or period_us is None else max(fire, now + period_us)
+
+    def resumed(self, job: Job) -> Instant | None:
+        """Return the next fire time of a job that is being edited or enabled."""
+        fire_us = self.next(job.spec, job.id)
+        if job.enabled:
+            return fire_us
+        return first_undecided_fire(self._store.view, job, fire_us, self._store.now_us())
+
+    def schedule_handover(self, job: Job, spec: JobSpec) -> Handover | None:
+        """Return how a job moves to another schedule or time zone without losing a day."""
+        return schedule_handover(self._store.view, job, spec, self._store.now_us())
 
     def handover(self, job: Job, spec: JobSpec) -> Handover | None:
         """Return how a job moves to an edited spec, or None unless the edit only moves fire times.

@@ -7,7 +7,7 @@ from typing import Any
 
 from engine.core.durations import format_duration
 from engine.core.errors import Problem
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec, MissedRunPolicy
 from engine.model.jobs.short_form import SHORT_FIELDS
 from engine.model.machine import Machine
 from engine.model.repository_sync import SyncedResource
@@ -87,6 +87,9 @@ def _fields_without_effect(document: Mapping[str, Any], spec: JobSpec) -> Iterat
     if document.get("repeatable") and not spec.repeatable:
         reason = "repeatable is ignored, because only an at_most_once job needs force to repeat"
         yield Problem("repeatable", reason, "remove it")
+    if spec.covers and spec.missed_run_policy is not MissedRunPolicy.EXECUTE_ALL:
+        reason = f"with {spec.missed_run_policy}, missed periods wait for a repair"
+        yield Problem("missed_run_policy", reason, "remove it to catch up on all of them")
     if spec.separate_streams and not any(part.runs_shell for part in spec.parts):
         reason = "separate_streams has an effect only on shell commands"
         yield Problem("separate_streams", reason, "remove it")

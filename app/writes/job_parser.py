@@ -101,6 +101,15 @@ class JobParser:
                     reason = f"a step runs {name}, which does not exist"
                     warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
 
+    def warn_about_dependents(self, job: Job, spec: JobSpec) -> None:
+        """Warn if a job's new fire times no longer fit those of the jobs that depend on it."""
+        if job.spec.has_same_fire_times(spec) or not spec.has_schedule:
+            return
+        for dependent in self._view.waited_for_by(job.id):
+            if dependent.namespace == spec.namespace:  # others may be hidden
+                for problem in dependency_warnings(self._view, dependent.spec, spec):
+                    warn(dependent.spec, problem)
+
     def warn_about_machine(self, spec: JobSpec) -> None:
         for field, text in job_warnings(self._view, spec, self._defaults.machine):
             add_warning("job", (spec.namespace, ""), field, text)  # once for all jobs of an import

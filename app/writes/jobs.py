@@ -10,10 +10,11 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
+from app.writes.followers import changed_followers, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
 from app.writes.level import ClusterLevel
-from app.writes.policies import Policies, add_warning, warn
+from app.writes.policies import REQUEST_WARNINGS, Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
@@ -31,7 +32,9 @@ from engine.model.jobs.explicit_fields import (
     toggles_retry_policy,
     without_defaulted_fields,
 )
-from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder
+from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
+from engine.model.jobs.job_references import creation_order
+from engine.model.jobs.short_form import lacks_own_schedule
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.state.messages.jobs import (
@@ -188,6 +191,9 @@ class Jobs:
         if shared is not None and "compatibility" not in job.spec.set_by_upgrade:
             document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
+        spec = resolved_follower(self._view, spec, document, job)
+        if canary and canary.trial:
+            self._check_trial(job)
         if shared is None and not is_restored:
             spec = scoped_job(spec, job.spec, actor, document if said is None else said)
         warn_about_reach(self._view, spec)
@@ -218,6 +224,7 @@ class Jobs:
             present = known_job(self._view, job.id)
             if not dry_run:
                 self._parser.warn_about_other_jobs([spec])
+                self._parser.warn_about_dependents(present, spec)
             if (spec.namespace, spec.name) != (present.namespace, present.name):
                 renamed = structs.replace(present, spec=spec)
                 warn_about_selectors(self._view, present, renamed, actor)
@@ -227,32 +234,23 @@ class Jobs:
                 if not self._level.rules.keeps_runs_in_namespace:
                     hint = "until all nodes are upgraded, waiting runs and retries follow the job"
                 warn(spec, Problem("namespace", reason, hint))
-            keeps = spec.has_same_fire_times(present.spec) and enabled
-            if enabled and not (keeps and present.enabled):
-                self._fires.warn_if_passed(spec)
             version = (if_version or present.version) + 1
-            by_calendar = self._fires.calendar_version(spec)
-            cause = f"version {version} by {actor}"
-            command = UpdateJob(
-                id=job.id,
-                spec=spec,
-                enabled=enabled,
-                next_us=self._fires.next(spec, job.id) if enabled else None,
+            command = structs.replace(
+                self._timed_edit(present, spec, enabled, f"version {version} by {actor}"),
                 if_version=if_version,
                 comment=comment,
-                superseded=None if keeps else self._fires.due(present, cause),
-                is_exact=self._level.rules.edits_decide_due_fires,
-                by_calendar=by_calendar,
                 canary=canary,
                 generation=shared.generation if shared else 0,
                 ping_key=self._ping_key(spec, present.spec, shared),
                 review=review,
                 secret_holders=holders,
             )
-            if enabled and (handover := self._fires.calendar_handover(present, spec)):
-                self._fires.warn_about_handovers([(present, handover)])
-                return structs.replace(command, handover=handover, superseded=None)
-            return self._as_move(command, present) if is_move else command
+            command = self._with_handover(command, present, is_move=is_move)
+            followers = tuple(
+                self._follower_edit(follower, new, is_move=is_move)
+                for follower, new in changed_followers(self._view, present, spec)
+            )
+            return structs.replace(command, followers=followers)
 
         if dry_run:
             self._proposer.check(await asyncio.to_thread(edit), actor)
@@ -265,6 +263,58 @@ class Jobs:
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
+
+    def _timed_edit(self, job: Job, spec: JobSpec, enabled: bool, cause: str) -> UpdateJob:
+        """Return an edit with its next fire time, and with the due ones that it skips."""
+        keeps = spec.has_same_fire_times(job.spec) and enabled
+        if enabled and not (keeps and job.enabled):
+            self._fires.warn_if_passed(spec)
+        by_calendar = self._fires.calendar_version(spec)
+        return UpdateJob(
+            id=job.id,
+            spec=spec,
+            enabled=enabled,
+            next_us=self._fires.resumed(structs.replace(job, spec=spec)) if enabled else None,
+            superseded=None if keeps else self._fires.due(job, cause),
+            is_exact=self._level.rules.edits_decide_due_fires,
+            by_calendar=by_calendar,
+        )
+
+    def _with_handover(self, command: UpdateJob, job: Job, *, is_move: bool) -> UpdateJob:
+        """Make an edit hand over the job's pending fire time, where that keeps or records a day."""
+        spec = command.spec
+        if command.enabled and (handover := self._fires.calendar_handover(job, spec)):
+            self._fires.warn_about_handovers([(job, handover)])
+            return structs.replace(command, handover=handover, superseded=None)
+        if is_move and not spec.covers:
+            return self._as_move(command, job)
+        is_being_disabled = job.enabled and not command.enabled
+        if is_being_disabled and job.spec.timezone == spec.timezone:
+            return command
+        handover = self._fires.schedule_handover(job, spec)
+        if handover and not job.enabled:
+            handover = structs.replace(handover, next_us=command.next_us)
+        if handover is None or is_being_disabled:
+            return structs.replace(command, handover=handover)
+        return structs.replace(command, handover=handover, superseded=None)
+
+    def _follower_edit(self, job: Job, spec: JobSpec, *, is_move: bool) -> UpdateJob:
+        comment = "the schedule of an upstream job was edited"
+        command = self._timed_edit(job, spec, job.enabled, "an edit of its upstream job")
+        command = structs.replace(command, if_version=job.version, comment=comment)
+        token = REQUEST_WARNINGS.set(None)  # the caller may not be allowed to see this job
+        try:
+            return self._with_handover(command, job, is_move=is_move)
+        finally:
+            REQUEST_WARNINGS.reset(token)
+
+    def _check_trial(self, job: Job) -> None:
+        """Refuse to alternate between two times where each period or a follower needs just one."""
+        has_followers = any(user.spec.follows_upstream for user in self._view.waited_for_by(job.id))
+        if job.spec.covers or job.spec.follows_upstream or has_followers:
+            reason = "a trial is not possible with covers, or in a chain that shares one schedule"
+            hint = "move the first job of the chain without a trial"
+            raise InvalidDocument([Problem("schedule", reason, hint)])
 
     def _records_holders(self, spec: JobSpec) -> bool:
         is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
@@ -304,7 +354,7 @@ class Jobs:
                 by_calendar = self._fires.calendar_version(present.spec)
                 return EnableJob(
                     id=job.id,
-                    next_us=self._fires.next(present.spec, job.id),
+                    next_us=self._fires.resumed(present),
                     is_exact=self._level.rules.edits_decide_due_fires,
                     by_calendar=by_calendar,
                     generation=self._level.generation_if_supported(present.generation),
@@ -409,10 +459,13 @@ class Jobs:
         Raises:
             InvalidDocument: lists every problem in every document.
         """
-        news, problems = [], []
-        for position, document in enumerate(documents):
+        news, problems, unsaved = dict[int, NewJob](), dict[int, list[Problem]](), dict[str, Job]()
+        has_followers = any(map(lacks_own_schedule, documents))
+        for position in creation_order(documents) if has_followers else range(len(documents)):
+            document = documents[position]
             try:
                 spec, enabled = self._parser.parse(document)
+                spec = resolved_follower(self._view, spec, document, unsaved=unsaved)
                 if shared:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)
@@ -429,11 +482,13 @@ class Jobs:
                 if self._records_holders(spec):
                     holders = self._secret_holders(JobWrite(actor, None, spec, document))
                     new = structs.replace(new, secret_holders=holders)
-                news.append(new)
+                news[position] = new
+                if has_followers:
+                    unsaved[f"{spec.namespace}/{spec.name}"] = unsaved_job(spec, job_id=new.id)
             except InvalidDocument as error:
-                problems += _with_batch_index(error.problems, position, len(documents))
-        InvalidDocument.raise_if_any(problems)
-        return CreateJobs(jobs=tuple(news))
+                problems[position] = _with_batch_index(error.problems, position, len(documents))
+        InvalidDocument.raise_if_any([each for key in sorted(problems) for each in problems[key]])
+        return CreateJobs(jobs=tuple(news[position] for position in sorted(news)))
 
     def _check_key(self, spec: JobSpec, own_id: str = "") -> None:
         """Reject a heartbeat key that another job uses, as one of the two would lose its pings.

@@ -102,5 +102,5 @@ def known_job(view: View, ref: str, actor: str = "") -> Job:
 def needs_upstream_outputs(job: Job) -> Refused:
     """Return the refusal to run a past fire time without the outputs that its job reads."""
     reason = f"{job.name} reads the outputs of its dependencies, which only a repair looks up"
-    hint = f"use chronosctl repair {job.namespace}/{job.name}"
+    hint = f"use chronosctl job run {job.namespace}/{job.name} --date DAY, or chronosctl repair"
     return Refused("CONFLICT", reason, (Problem("dependencies", reason, hint),))

@@ -15,7 +15,7 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
-from engine.core.clock import Clock
+from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
 from engine.core.limits import RESPONSE
@@ -26,6 +26,7 @@ from engine.logs.store import LogStore
 from engine.model.connection import Connection
 from engine.model.credentials.hosts import SecretHostRestriction
 from engine.model.egress import EgressPolicy
+from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
@@ -74,6 +75,23 @@ class Request(Record, frozen=True, kw_only=True):
     def stores_output(self) -> bool:
         """Whether a later workflow step reads the output, which therefore enters the Raft log."""
         return self.execution.captures_output and not self.discards_output
+
+    @property
+    def covers_period(self) -> bool:
+        """Whether the job, or the workflow that runs it, has `covers`."""
+        context = self.execution.context
+        return bool(self.job.spec.covers or (context and context.covers))
+
+    def date_values(self) -> dict[str, str]:
+        """Return the run's `Date`, and with `covers` its `Period-Start` and `Period-End`."""
+        context = self.execution.context or None
+        dates = dates_of_run(self.job, context)
+        times = self.execution.scheduled_us, context.original_us if context else 0
+        values = {"Date": str(dates.date_of(*times))}
+        if period := dates.period_of(*times):
+            values["Period-Start"] = rfc3339(period.start_us)
+            values["Period-End"] = rfc3339(period.end_us)
+        return values
 
     @property
     def is_tracking(self) -> bool:

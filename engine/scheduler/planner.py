@@ -12,12 +12,14 @@ from types import MappingProxyType
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.clock import HOUR_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies, describe_hold
+from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution, Status
@@ -27,11 +29,12 @@ from engine.scheduler.backlog import OVERLAP, Backlog, backlog_of, runs_backlog_
 from engine.scheduler.regions import RegionRouter
 from engine.state.levels import rules_at
 from engine.state.messages.executions import Fire, Skip, StartExecutions
+from engine.state.run_queue import waits_in_turn
 from engine.state.view import View
 from engine.timing.interval import shortest_interval
 from engine.timing.misfire import split_missed
 from engine.timing.parse import is_reboot
-from engine.timing.schedule import Schedule
+from engine.timing.schedule import Schedule, Span
 
 GRACE_US = 10_000_000
 """Fire times within this period before a takeover are late, not missed, so failovers skip none."""
@@ -47,6 +50,9 @@ PAUSED_STRETCH_US = 60_000_000
 
 OTHER_REGION_RECHECK_US = 1_000_000
 """How long to wait before rechecking a fire time that another region has not decided yet."""
+
+CHAIN_RECHECK_US = 200_000
+"""How often a late period checks whether its chain has finished the earlier ones."""
 
 CATCH_UP_MAX = 1000
 """The most fire times of one job in one log entry; the rest follow in the next."""
@@ -110,6 +116,7 @@ def plan(
     later: list[tuple[Instant, JobId, Instant]] = []
     errors: list[tuple[JobId, Exception]] = []
     moved: dict[JobId, dict[Instant, Instant]] = {}
+    needs: dict[JobId, dict[Instant, dict[JobId, Span]]] = {}
     trials = view.canaries()
     has_pauses = bool(view.pauses())
     has_regions = regions is not None and not view.locator.is_unconstrained
@@ -122,7 +129,9 @@ def plan(
             pauses = view.pauses_for(job) if has_pauses else ()
             may_move = job.spec.calendar or job.past or job.pinned or job_id in trials
             is_restricted = pauses or denials or has_regions or may_move or job_id in lines
-            if not is_restricted and (fire := _single_fire(view, job, first, now, since)):
+            if not (is_restricted or job.spec.covers) and (
+                fire := _single_fire(view, job, first, now, since)
+            ):
                 fires.append(fire)
                 continue
             if regions is not None and (remote := regions.runs_elsewhere(job, first, now)):
@@ -133,8 +142,12 @@ def plan(
                     skips.append(skip)
                 continue
             backlog, line, is_busy = lines.get(job_id), None, view.is_busy(job_id)
+            is_overtaking = is_busy and _only_waits_for_repair(view, job)
             if runs_backlog_serially(job.spec):
                 line = backlog_of(backlog, view.fires(job), first, now, is_busy=is_busy)
+            if line and job.spec.covers and view.has_earlier_period_open(job, first, now):
+                later.append((now + CHAIN_RECHECK_US, job_id, first))
+                continue
             is_next = line is not None and line is backlog
             blockers = [*pauses, *denials]
             decided = _decide(view, job, first, now, since, blockers, backlog if is_next else None)
@@ -145,6 +158,10 @@ def plan(
                 times := moved_times(view, job_id, (fire.fire_us for fire in decided[1]))
             ):
                 moved[job_id] = times
+            if job.spec.covers and job.spec.depends_on and decided[1]:
+                needs[job_id] = {
+                    fire.fire_us: _needs(view, job, fire.fire_us) for fire in decided[1]
+                }
             skips += [_with_fire_times(view, job, skip) for skip in decided[0]]
         except Exception as error:  # an internal error in one job must not stop the others
             errors.append((job_id, error))
@@ -152,6 +169,8 @@ def plan(
             continue
         if line is None:
             fires += decided[1]
+        elif is_overtaking:
+            fires += decided[1][:1]
         elif not is_busy:
             in_line += decided[1][:1]
         if backlog or line:
@@ -164,6 +183,7 @@ def plan(
         fires=tuple(fires),
         in_line=tuple(in_line),
         moved=moved,
+        needs=needs,
     )
     return Plan(command, tuple(later), tuple(errors), new_backlogs)
 
@@ -174,6 +194,24 @@ def moved_times(view: View, job_id: JobId, fires: Iterable[Instant]) -> dict[Ins
     originals = {fire_us: view.original_time(job, fire_us) for fire_us in fires} if job else {}
     return {
         fire_us: original_us for fire_us, original_us in originals.items() if original_us != fire_us
+    }
+
+
+def _only_waits_for_repair(view: View, job: Job) -> bool:
+    """Return whether a job's open runs may wait for days, so that its later periods go ahead."""
+    if not ((job.spec.covers or job.spec.follows_upstream) and waits_in_turn(job)):
+        return False
+    runs = view.open_executions(job.id)
+    return len(runs) < limits.QUEUED_RUNS.maximum and all(run.after for run in runs)
+
+
+def _needs(view: View, job: Job, fire_us: Instant) -> dict[JobId, Span]:
+    """Return the fire times of each upstream job that make up the period of a job's fire time."""
+    original_us = view.original_time(job, fire_us)
+    return {
+        upstream.id: times
+        for upstream in filter(None, map(view.job, job.spec.depends_on))
+        if (times := needed_times(job, fire_us, original_us, upstream))
     }
 
 

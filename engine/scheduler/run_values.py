@@ -18,6 +18,7 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import without_defaults
 from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.compatibility import Behavior
+from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
 from engine.model.runs.masking import paths_below, redacted_value
@@ -45,6 +46,9 @@ def variables_of(
     }
     original_us = context.original_us or context.fire_us
     facts |= {"original_time": rfc3339(original_us), "original_date": local_date(zone, original_us)}
+    if period := dates_of_run(job, context).period_of(context.fire_us, context.original_us):
+        start, end = rfc3339(period.start_us), rfc3339(period.end_us)
+        facts["period"] = {"date": str(period.date), "start": start, "end": end}
     if context.upstream:
         facts["upstream"] = _upstream_values(job, context)
     if context.previous_us:

@@ -102,7 +102,7 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
     )
     if overlap := _overlap(state, job, run, is_rare=is_rare):
         return overlap
-    check = check_dependencies(state, job, fire_us)
+    check = check_dependencies(state, job, run.full_context)
     if check.reason:
         return Obstacle(Reason.DEPENDENCY, check.reason, check.experiment)
     return None if check.after else _lack_of_capacity(state, job, run)
@@ -111,7 +111,7 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
 def admit_fire(state: State, job: Job, run: Execution) -> Execution | Obstacle:
     """Admit the new run of a fire time that is not skipped."""
     spec, at = job.spec, state.now
-    if spec.dependencies and (check := check_dependencies(state, job, run.scheduled_us)).after:
+    if spec.dependencies and (check := check_dependencies(state, job, run.full_context)).after:
         due_us = at + spec.dependencies.timeout_us
         return structs.replace(run, due_us=due_us, after=check.after, waited=check.summary)
     run = with_upstream_outputs(state, job, run)
@@ -277,7 +277,7 @@ def _held(state: State, run: Execution, obstacle: Obstacle) -> Execution:
 def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
     """Check a run's dependencies again. The returned run is due if it may go on."""
     job, at = state.version_before_move(run) or state.jobs[run.job_id], state.now
-    check = check_dependencies(state, job, run.scheduled_us)
+    check = check_dependencies(state, job, run.full_context)
     if check.after and run.due_us > at:
         return structs.replace(run, after=check.after, waited=check.summary)
     if check.after and job.spec.dependencies:

@@ -21,7 +21,9 @@ from engine.model.jobs.requirements import (
     outputs_of,
     previous_work,
     required_work,
+    work_in_period,
 )
+from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, unscheduled_work
 from engine.state.released.conversion import released_timeline
@@ -76,11 +78,23 @@ def work_at(state: State, job_id: JobId, at: Instant) -> WorkRecord | None:
     return as_dependency(state, latest_work(job_id, state.work.timeline_of(job_id), at))
 
 
-def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]]:
-    """Return the work of each upstream job that a fire time needs."""
-    required, own = {}, state.work.timeline_of(job.id)
+def _period_work(state: State, job: Job, run: RunContext, upstream_id: JobId) -> list[WorkRecord]:
+    """Return the upstream work that makes up a run's period. It is open until all is decided."""
+    times, at = run.needs[upstream_id], run.fire_us
+    if upstream_id in state.unaimed or state.next_us.get(upstream_id, times[1]) < times[1]:
+        return [unscheduled_work(upstream_id, at, at + 1, "").opened()]
+    works = work_in_period(upstream_id, state.work.timeline_of(upstream_id), times, at)
+    return [as_dependency(state, work, job) for work in works]
+
+
+def _required(state: State, job: Job, run: RunContext) -> dict[str, list[WorkRecord]]:
+    """Return the work of each upstream job that a run needs."""
+    required, own, at = {}, state.work.timeline_of(job.id), run.fire_us
     for name in job.spec.depends_on:
         job_id = job_id_by_name(state, name)
+        if job_id in run.needs:
+            required[name] = _period_work(state, job, run, job_id)
+            continue
         latest, upstream = work_at(state, job_id, at), state.jobs.get(job_id)
         if latest is None:
             last_us = at if state.next_us.get(job_id) == at else at + 1
@@ -93,12 +107,12 @@ def _required(state: State, job: Job, at: Instant) -> dict[str, list[WorkRecord]
     return required
 
 
-def check_dependencies(state: State, job: Job, at: Instant) -> DependencyCheck:
-    """Check whether a job's dependencies allow the run for fire time `at` to start."""
-    dependencies = job.spec.dependencies
+def check_dependencies(state: State, job: Job, run: RunContext) -> DependencyCheck:
+    """Check whether a job's dependencies allow one of its scheduled runs to start."""
+    dependencies, at = job.spec.dependencies, run.fire_us
     if dependencies is None:
         return DEPENDENCIES_MET
-    verdict = judge(dependencies, at, _required(state, job, at))
+    verdict = judge(dependencies, at, _required(state, job, run))
     if verdict.unmet and not dependencies.wait_for_repair:
         return DependencyCheck(
             reason=f"dependencies: {verdict.unmet}", experiment=verdict.experiment
@@ -116,14 +130,14 @@ def check_dependencies(state: State, job: Job, at: Instant) -> DependencyCheck:
 
 def upstream_outputs(state: State, job: Job, at: Instant) -> dict[str, dict[str, str]]:
     """Return the outputs of the work that a job's current fire time depends on."""
-    return outputs_of(_required(state, job, at))
+    return outputs_of(_required(state, job, RunContext(fire_us=at)))
 
 
 def with_upstream_outputs(state: State, job: Job, run: Execution) -> Execution:
     """Return a first run with the outputs that it reads. A repeat gets them from the history."""
     if not job.spec.reads_upstream or run.is_repeat or run.full_context.upstream:
         return run
-    upstream = upstream_outputs(state, job, run.full_context.fire_us)
+    upstream = outputs_of(_required(state, job, run.full_context))
     return structs.replace(run, context=structs.replace(run.full_context, upstream=upstream))
 
 
@@ -136,7 +150,7 @@ def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
     dependencies = job.spec.dependencies
     if dependencies is None or execution.id in state.awaited.ready:
         return []
-    required = _required(state, job, execution.scheduled_us).values()
+    required = _required(state, job, execution.full_context).values()
     runs = [work.run for works in required for work in works if work.status is Status.PENDING]
     if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         return [[run] for run in runs if run]

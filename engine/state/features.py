@@ -52,6 +52,9 @@ _FIELD_LEVELS: Final = {
     "repeatable": 7,
     "separate_streams": 7,
     "keep_log": 7,
+    "covers": 7,
+    "follows_upstream": 7,
+    "latest_only": 7,
     "compatibility": 7,
 }
 """The log format level that introduced each job field. Default values need no level."""

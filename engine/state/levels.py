@@ -138,7 +138,9 @@ class Rules:
         # Not released yet.
         self.checks_backup_locations: Final = level >= 7
         self.hands_over_commands: Final = level >= 7
+        self.has_periods: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
+        self.repairs_in_turns: Final = level >= 7
         self.restarts_on_request: Final = level >= 7
         self.shares_machine_settings: Final = level >= 7
         self.shows_behavior_in_documents: Final = level >= 7

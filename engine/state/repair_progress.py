@@ -13,8 +13,9 @@ from engine.model.pause import pause_of
 from engine.model.pause_document import describe_pause
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
-from engine.model.runs.repair import Action, ItemState, Repair, RepairItem
+from engine.model.runs.repair import ItemState, Repair, RepairItem
 from engine.model.runs.work import WorkRecord
+from engine.state.chains import has_earlier_dependent_open
 from engine.state.dependencies import as_dependency
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.pause_index import pauses_for
@@ -36,12 +37,26 @@ def next_items(state: State, repair: Repair, at: Instant) -> Iterator[RepairItem
     heads = [repair.items[keys[0]] for keys in repair.queues.values()]
     waiting = [item for item in heads if item.state is ItemState.WAITING]
     capacity = repair.parallel - (len(heads) - len(waiting))
+    if repair.pace:
+        capacity = min(capacity, int(at >= repair.pace.next_us))
+    turns = _current_turns(repair)
     for item in sorted(waiting, key=lambda item: item.position):
         if capacity <= 0:
             return
+        if item.turn > turns[item.chain]:
+            continue
         if (checked := check_item(state, repair, item, at)).state is not ItemState.WAITING:
             capacity -= checked.state is ItemState.RUNNING
             yield checked
+
+
+def _current_turns(repair: Repair) -> dict[int, int]:
+    """Return the earliest turn of each chain that has unfinished items."""
+    turns: dict[int, int] = {}
+    for keys in repair.queues.values():
+        item = repair.items[keys[0]]
+        turns[item.chain] = min(item.turn, turns.get(item.chain, item.turn))
+    return turns
 
 
 def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> RepairItem:
@@ -57,7 +72,7 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
         return becomes(ItemState.WAITING, f"run {run.id} is doing the same work")
     if work and work.decided_index > repair.planned_index:
         return becomes(_RESULTS[work.outcome], "it was repeated outside this repair", work.run)
-    if item.action is Action.MARK_DONE:
+    if item.action.is_mark:
         return becomes(ItemState.RUNNING)
     verdict = judge_repair(job, item.fire_us, needed_work(state, repair, item))
     if verdict.unmet:
@@ -66,6 +81,8 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
         return becomes(ItemState.WAITING, f"waits for {verdict.awaits}")
     if pause := pause_of(pauses_for(state, job.id), job, at):
         return becomes(ItemState.WAITING, f"waits for the end of a pause ({describe_pause(pause)})")
+    if item.turn and has_earlier_dependent_open(state, job, item.fire_us, at):
+        return becomes(ItemState.WAITING, "waits for its dependents to finish an earlier day")
     if job.spec.is_workflow and _are_steps_repeated(state, repair, item):
         return becomes(
             ItemState.BLOCKED, "some of its steps were repeated meanwhile; repair it again"
@@ -112,6 +129,8 @@ def store_item(state: State, repair: Repair, item: RepairItem) -> None:
     """Store an item that has started or ended, and end its repair after the last one."""
     repair.items[item.work] = structs.replace(item, context=None, checkpoint=None, needs=())
     if item.state is ItemState.RUNNING:
+        if repair.pace and not item.action.is_mark:
+            repair.pace = structs.replace(repair.pace, next_us=state.now + repair.pace.interval_us)
         return
     queue = repair.queues[item.job_id]
     queue.remove(item.work)

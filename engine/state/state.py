@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 import msgspec
 from msgspec import structs
 
+from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.federation.register import Register
 from engine.model.backup_progress import BackupProgress
@@ -49,6 +50,7 @@ from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
 from engine.state.work_ledger import WorkLedger
 from engine.state.worker_registry import Workers
+from engine.timing.periods import PastZone
 from engine.timing.schedule import Span
 
 REQUESTS_MAX = 10_000
@@ -299,8 +301,12 @@ class State:
 
     def _step(self, execution: Execution) -> Job:
         assert execution.part is not None
-        job = step_job(
-            self.dispatched_version(self.executions[execution.part.run]), execution.part.node
-        )
+        run = self.executions[execution.part.run]
+        job = step_job(self.dispatched_version(run), execution.part.node)
         assert job is not None
-        return job
+        if not (run.part and run.context and run.context.timezone):
+            return job
+        # The outermost workflow decides the date and the period.
+        spec = structs.replace(job.spec, covers=run.context.covers or job.spec.covers)
+        zone = PastZone(FOREVER_US, run.context.timezone)
+        return structs.replace(job, spec=spec, past_zones=(zone,))

@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec import structs
 
+from engine.core.clock import DAY_US, FOREVER_US
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import previous_time, previous_work
@@ -21,6 +22,8 @@ from engine.state.work_ledger import bounded
 
 GAPS_MAX: Final = 200
 """How many unsuccessful fire times are listed for `every_fire_time`. Older ones are merged."""
+SUCCESSES_MAX: Final = 100
+"""How many successes are listed for the periods of dependents. Older ones are merged."""
 
 
 def has_timeline(state: State, job_id: JobId) -> bool:
@@ -168,13 +171,31 @@ def _pruned(state: State, job_id: JobId, timeline: list[WorkRecord]) -> list[Wor
                 since_us,
                 previous_time(state.work.timeline_of(user.id), min([state.now + 1, *times])),
             )
+    periods_us = min((_periods_start(state, user) for user in users), default=FOREVER_US)
+    since_us = min(since_us, periods_us)
+    successes = [
+        work
+        for work in timeline
+        if work.key not in needed and work.last_us > periods_us and work.status is Status.SUCCESS
+    ]
     gaps = [
         work
         for work in timeline
         if work.key not in needed and work.last_us > since_us and work.status is not Status.SUCCESS
     ]
     kept = bounded(gaps, GAPS_MAX) + [work for work in timeline if work.key in needed]
+    for work in bounded(successes, SUCCESSES_MAX):
+        kept.append(structs.replace(work, outputs={}) if work.is_range else work)
     return sorted(kept, key=lambda work: work.fire_us)
+
+
+def _periods_start(state: State, job: Job) -> Instant:
+    """Return a time before all the upstream work that a job's undecided periods can consist of."""
+    if job.spec.covers is None:
+        return FOREVER_US
+    first_us = min([state.next_us.get(job.id, state.now), *_unstarted_times(state, job.id)])
+    # A run is due up to two periods after its own began, and the time zones may differ by a day.
+    return first_us - 2 * job.spec.covers.longest_us - DAY_US
 
 
 def _unstarted_times(state: State, job_id: JobId) -> list[Instant]:

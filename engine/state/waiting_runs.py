@@ -9,9 +9,10 @@ from engine.state.state import State
 
 
 def recheck_dependents(state: State, job_id: JobId, since_us: Instant = 0) -> None:
-    """Recheck the runs waiting for a job whose fire times are at or after `since_us`."""
+    """Recheck the runs waiting for a job that may need its fire times from `since_us` on."""
     for key in state.awaited.waiting.get(job_id, ()):
-        if (run := state.executions[key]).scheduled_us >= since_us:
+        run = state.executions[key]
+        if run.scheduled_us >= since_us or (run.context and job_id in run.context.needs):
             recheck(state, run)
 
 
@@ -23,9 +24,8 @@ def recheck_all_dependents(state: State) -> None:
 
 def recheck(state: State, run: Execution) -> None:
     """Flag a waiting run for the leader if the result of its dependency check has changed."""
-    check = check_dependencies(
-        state, state.version_before_move(run) or state.jobs[run.job_id], run.scheduled_us
-    )
+    job = state.version_before_move(run) or state.jobs[run.job_id]
+    check = check_dependencies(state, job, run.full_context)
     if (check.after, check.summary) != (run.after, run.waited):
         state.awaited.ready[run.id] = None
     else:

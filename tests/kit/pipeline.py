@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from contextlib import asynccontextmanager
 from datetime import datetime
+from urllib.parse import unquote
 
+from app.api.middleware.warn import HEADER
 from engine.core.clock import from_datetime
 from engine.history.storage.views import VIEWS
 from engine.model.runs.change import job_with_change
@@ -68,6 +70,27 @@ class Pipeline:
         )
         await self.add("report", "0 6 * * *", day, dependencies={"depends_on": ["load"], **options})
 
+    async def add_periods(self, name, schedule=None, **fields):
+        """Add a job that requests `NAME/DATE` for its period. It may lack a schedule."""
+        is_hourly = fields.get("covers") == "previous-hour"
+        day = "run.period.start" if is_hourly else "run.period.date"
+        return await self.add(name, schedule, day, **fields)
+
+    async def add_followers(self, **fields):
+        """Add a chain in which only the first job says when it runs, and what it covers."""
+        await self.add_periods("extract", "0 2 * * *", covers="previous-day", **fields)
+        await self.add_periods("load", dependencies=["extract"])
+        await self.add_periods("report", dependencies=["load"])
+
+    async def edit(self, job, **fields):
+        """Patch a job, and return the warnings as one text."""
+        await self.call(f"jobs/default/{job}", fields, method="PATCH")
+        return self.warnings
+
+    @property
+    def warnings(self):
+        return self.last_response.headers.get(HEADER, "")
+
     async def repair(self, *jobs, **fields):
         """Run a repair, with `done` emptied first. Return its plan and its result together."""
         self.done.clear()
@@ -78,6 +101,18 @@ class Pipeline:
     async def outstanding(self):
         listed = (await self.call("work?outstanding=true&since=60d"))["work"]
         return [f"{work['job'].partition('/')[2]}/{work['date'][-2:]}" for work in listed[::-1]]
+
+    async def grid(self, query="days=2"):
+        data = await self.call(f"work/grid?{query}")
+        return {
+            row["job"].partition("/")[2]: [data["cells"][cell]["counts"] for cell in row["cells"]]
+            for row in data["jobs"]
+        }
+
+    async def run_date(self, job, day, **fields):
+        """Do what `job run --date` does, for a day in March."""
+        selection = [{"job": job, "at": f"2027-03-{day}"}]
+        return await self.repair(selection=selection, which="all", needs_work=True, **fields)
 
     async def health(self, job):
         return (await self.call(f"jobs/default/{job}"))["health"]
@@ -137,7 +172,7 @@ class Pipeline:
                 yield AdvanceRepair(epoch=epoch, id=key)
         for run in view.open_executions():
             url = job_with_change(view.job_of(run), run.change).spec.url
-            request = url.removeprefix(TARGET).replace("2027-03-", "")
+            request = unquote(url).removeprefix(TARGET).replace("2027-03-", "")
             if run.status == "running" and request not in self.slow:
                 yield RecordExecutions(results=(self._respond(run, request, now),))
 
@@ -174,3 +209,8 @@ async def open_pipeline(data_dir):
         yield Pipeline(door, client)
         state = door.store.view._state
         assert decode_state(encode_state(state)).work == state.work
+
+
+def days(*numbers, jobs=("extract", "load", "report")):
+    """Return the requests of a chain that finishes each day before it starts the next."""
+    return [f"{job}/{number:02}" for number in numbers for job in jobs]

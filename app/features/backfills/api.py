@@ -34,8 +34,6 @@ from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.backfill_document import backfill_document, parse_backfill
 from engine.model.runs.outcome import Outcome
-from engine.scheduler.run_values import local_date
-from engine.timing.zones import find_zone
 
 MISSED_DAYS: Final = 7
 MISSED_MAX: Final = 500
@@ -210,7 +208,7 @@ def _preview(services: Services, job: Job, plan: BackfillPlan) -> BackfillPrevie
     return {
         **_backfill_response(services, plan.backfill),
         "first": [rfc3339(fire) for fire in plan.first],
-        "dates": [local_date(find_zone(job.spec.timezone), fire) for fire in plan.first],
+        "dates": [str(job.dates.date_of(fire)) for fire in plan.first],
         "inputs": [
             previewed_inputs(services.view, job, fire_time_context(services.view, job, fire))
             for fire in plan.first

@@ -291,15 +291,24 @@ def trigger(
             "--input", "-i", metavar="NAME=VALUE", help="Input value for the job's request."
         ),
     ] = None,
+    date: Annotated[
+        str, typer.Option(help="Run this day's work, with the upstream results of that day.")
+    ] = "",
     version: Annotated[
         int, typer.Option(help="The job version to run, if the job has a canary in progress.")
     ] = 0,
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
+    """Run a job now or for a date. With --wait, exits with code 1 unless it succeeds in time."""
     from app.cli.waiting import can_poll, exit_unless_successful, latest_state, wait_seconds
 
     seconds = wait_seconds(wait)
+    if date:
+        if inputs or version:
+            reason = "runs a day as it was scheduled, so it takes no --input or --version"
+            raise typer.BadParameter(reason, param_hint="--date")
+        _run_date(context, ref, date, output, waits=wait is not None)
+        return
     with connected(context) as client:
         body: types.RunInputs | None = None
         if inputs:
@@ -314,6 +323,18 @@ def trigger(
     show(run, output, [f"{run['id']} {run['status']}"])
     if wait is not None:
         exit_unless_successful(context, run)
+
+
+def _run_date(context: typer.Context, ref: str, date: str, output: Output, *, waits: bool) -> None:
+    from app.cli.repairs import run_repair  # few runs have a date
+
+    request: types.RepairRequest = {
+        "selection": [{"job": ref, "at": date}],
+        "which": "all",
+        "needs_work": True,
+    }
+    with connected(context) as client:
+        run_repair(client, request, output, asks=False, waits=waits)
 
 
 @app.command("next")

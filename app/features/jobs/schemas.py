@@ -12,6 +12,7 @@ from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.health import HealthName
+from engine.timing.periods import Covers
 
 
 class RetryPolicy(ResponseModel):
@@ -99,10 +100,19 @@ class JobDocument(ResponseModel):
     """The namespace that the job belongs to."""
     description: NotRequired[Annotated[str, Field(default="")]]
     """A free-text description."""
-    schedule: str
+    schedule: NotRequired[str]
     """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>, or
-    @manually. Separate multiple cron expressions with semicolons.
+    @manually. Separate multiple cron expressions with semicolons. A job with `dependencies` can
+    omit it, and then has the fire times of its upstream.
     """
+    covers: NotRequired[Covers | None]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled run.
+    `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[Annotated[bool, Field(default=False)]]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[Annotated[str, Field(default="UTC")]]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[
@@ -254,6 +264,8 @@ class Job(JobDocument):
     """A job stored in the cluster. Times are in RFC 3339 format, in UTC."""
 
     id: str
+    schedule: str  # type: ignore[misc]
+    """The job's schedule, or that of its upstream."""
     version: int
     created_at: str
     updated_at: str

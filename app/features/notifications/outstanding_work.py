@@ -11,9 +11,7 @@ from engine.core.ids import JobId
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable
 from engine.model.incident import Incident
-from engine.scheduler.run_values import local_date
 from engine.state.view import View
-from engine.timing.zones import find_zone
 
 NAMED_MAX: Final = 10
 WORK_MAX: Final = 10_000
@@ -39,8 +37,10 @@ def outstanding_work(
     spans, names = set(), {}
     for work in works:
         job = jobs[work.job_id]
-        zone = find_zone(job.spec.timezone)
-        spans.add((local_date(zone, work.fire_us), local_date(zone, work.last_us)))
+        first, last = (
+            job.dates.date_of(at, work.original_us) for at in (work.fire_us, work.last_us)
+        )
+        spans.add((str(first), str(last)))
         names[job.id] = f"{job.namespace}/{job.name}"
     days = [first if first == last else f"{first} to {last}" for first, last in sorted(spans)]
     if len(works) == WORK_MAX:

@@ -23,12 +23,12 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import run_of
 from engine.model.credentials.literal_secrets import literal_secrets
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.coverage import dates_of_run
 from engine.model.runs.cause import LOG_METHODS
 from engine.model.runs.context import RunContext
 from engine.model.runs.sealed import shown_inputs
 from engine.model.workflows.workflow import is_step
-from engine.scheduler.run_values import local_date
-from engine.timing.zones import find_zone
+from engine.timing.periods import Dates
 
 COMPARISON_S: Final = 5.0
 """How long the search for new log lines may delay a message."""
@@ -86,13 +86,15 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
             found = await asyncio.wait_for(find_new_lines(services, run_id), COMPARISON_S)
             new_lines = found["lines"] if found["state"] == "complete" else []
     zone = context.timezone or run["timezone"] or "UTC"
+    job = services.view.job(run["job_id"])
+    dates = dates_of_run(job, context) if job else Dates(context.covers, zone)
     return RunFacts(
         job=f"{run['namespace']}/{run['job_name']}",
         host=server if target.scheme == "ssh" else run["node_id"],
         user=options.get("user", ""),
         command=shown_command(options.get("run", "")),
         url=target.geturl() if has_url else "",
-        date=local_date(find_zone(zone), context.fire_us) if context.fire_us else "",
+        date=str(dates.date_of(context.fire_us, context.original_us)) if context.fire_us else "",
         timezone=zone,
         inputs={name: _input(name, value) for name, value in inputs.items()},
         step=part.node if part else "",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated
 
 from fastapi import Depends, Query
@@ -18,12 +19,15 @@ from app.features.work import schemas
 from app.features.work.documents import (
     work_document,
 )
+from app.features.work.out_of_date import OutOfDate, visible_out_of_date
 from app.features.work.selection import incident_periods, periods_of, select_jobs
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.work import read_work, work_of
 from engine.model.runs.context import Trigger, first_context
 from engine.model.runs.execution import Execution
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.work import WorkRecord, open_work
+from engine.state.view import View
 
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["work"], dependencies=[Depends(confirm_read)]
@@ -37,11 +41,11 @@ async def list_work(
     tag: Annotated[list[str] | None, Query(description="Also the jobs with these tags.")] = None,
     namespace: str = "",
     since: Annotated[
-        str, Query(description="A duration before now, a time, or a date in each job's zone.")
+        str, Query(description="A duration before now, a time, or the first work's date.")
     ] = "7d",
     until: Annotated[str, Query(description="The exclusive end. Default: now.")] = "",
     outstanding: Annotated[
-        bool, Query(description="Only work that has failed or was missed, until it is repaired.")
+        bool, Query(description="Only failed, missed and out-of-date work, until it is repaired.")
     ] = False,
     incident: Annotated[
         str, Query(description="Only this incident's jobs. Its start replaces the period.")
@@ -65,14 +69,15 @@ async def list_work(
         outstanding=outstanding,
         most=limit + 1,
     )
-    works = {work.key: work for work in finished}
+    stale = await run_in_threadpool(visible_out_of_date, request, periods)
+    works = {work.key: work for work in (*finished, *(each.work for each in stale.values()))}
     for work in map(_open, open_runs):
         start_us, end_us = periods.get(work.job_id, (0, 0))
         is_listed = start_us <= work.fire_us < end_us and work.cause is not Trigger.WORKFLOW
         if work.key in works or (is_listed and not outstanding):
             works[work.key] = work
     newest = sorted(works.values(), key=lambda work: -work.fire_us)[:limit]
-    listed = [work_document(services.view, work) for work in newest]
+    listed = [_document(services.view, work, stale) for work in newest]
     return fetched(request, {"work": listed, "more": max(len(works), len(finished)) > limit})
 
 
@@ -96,7 +101,15 @@ async def read_execution_work(request: Request, execution_id: str) -> Reply[sche
     )
     if decided is None:
         raise not_found("work of run", execution_id, "for a step, ask about its workflow's run")
-    return fetched(request, work_document(services.view, decided))
+    stale = await run_in_threadpool(
+        visible_out_of_date, request, {job_id: (decided.fire_us, decided.fire_us + 1)}
+    )
+    return fetched(request, _document(services.view, decided, stale))
+
+
+def _document(view: View, work: WorkRecord, stale: Mapping[str, OutOfDate]) -> schemas.Work:
+    is_stale = work.key in stale and work.outcome is Outcome.SUCCEEDED
+    return work_document(view, work, stale[work.key].reason if is_stale else "")
 
 
 def _open(run: Execution) -> WorkRecord:

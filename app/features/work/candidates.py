@@ -2,27 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from msgspec import structs
 
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
-from engine.core.ids import JobId
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job
-from engine.model.jobs.requirements import previous_work, required_work
+from engine.model.jobs.requirements import previous_work, required_work, work_in_period
 from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
-from engine.model.runs.work import WorkRecord, latest_index
+from engine.model.runs.work import WorkRecord, latest_index, unscheduled_work
 from engine.state.view import View
 from engine.timing.schedule import Span
 
 
 class Candidate(NamedTuple):
-    """Selected work. `required` has what it depends on, by the `namespace/name` of each job."""
+    """Work of a job. `required` has what it depends on, by the `namespace/name` of each job."""
 
     job: Job
     work: WorkRecord
@@ -34,15 +35,30 @@ class Candidate(NamedTuple):
         return [work for works in self.required.values() for work in works]
 
 
-def find_candidates(
+class Selection(NamedTuple):
+    """What a repair request selects, beside its options.
+
+    Attributes:
+        spans: the time ranges that the request names.
+        excluded: the jobs whose work is passed over.
+        out_of_date: the keys of the successful work that is out of date.
+    """
+
+    spans: Mapping[JobId, Sequence[Span]]
+    excluded: Collection[JobId] = ()
+    out_of_date: Collection[str] = ()
+
+
+def all_candidates(
     view: View,
     past: PastWork,
     jobs: Sequence[Job],
-    spans: Mapping[JobId, Sequence[Span]],
-    request: RepairRequest,
+    is_wanted: Callable[[Candidate], bool] | None = None,
 ) -> Iterator[Candidate]:
-    """Yield the selected work of jobs that are in dependency order, each job's oldest first."""
-    reached = set[str]()
+    """Yield the work of jobs that are in dependency order, each job's oldest first.
+
+    With `is_wanted`, only the work that it accepts is yielded, and is assumed to run.
+    """
     for job in jobs:
         upstream = [
             (other, past.timeline(other))
@@ -51,19 +67,46 @@ def find_candidates(
         ]
         own = past.timeline(job)
         for work in past.of(job):
-            candidate = Candidate(job, work, _required(job, work, own, upstream))
-            is_named = any(start <= work.fire_us < end for start, end in spans.get(job.id, ()))
-            # A disabled dependent only gets the work that it had while it was enabled.
-            is_downstream = request.downstream and (job.enabled or work.run)
-            is_reached = is_named or (
-                is_downstream and any(other.key in reached for other in candidate.needs)
-            )
-            if is_reached:
-                reached.add(work.key)
-            if is_selected := bool(is_reached and _is_selected(work, request)):
+            candidate = Candidate(job, work, _required(view, job, work, own, upstream))
+            will_run = is_wanted is not None and is_wanted(candidate)
+            if will_run or is_wanted is None:
                 yield candidate
             if candidate.required:
-                own[latest_index(own, work.fire_us)] = _as_previous(candidate, will_run=is_selected)
+                own[latest_index(own, work.fire_us)] = _as_previous(candidate, will_run=will_run)
+
+
+def find_candidates(
+    view: View, past: PastWork, jobs: Sequence[Job], selection: Selection, request: RepairRequest
+) -> Iterator[Candidate]:
+    """Yield the work that a request selects, in the order of `all_candidates`."""
+    reached, redone = set[str](), set[str]()
+
+    def is_wanted(candidate: Candidate) -> bool:
+        job, work, _ = candidate
+        needed = {other.key for other in candidate.needs}
+        is_named = any(
+            start <= work.fire_us < end for start, end in selection.spans.get(job.id, ())
+        )
+        # A disabled dependent only gets the work that it had while it was enabled.
+        is_downstream = request.downstream and (job.enabled or work.run)
+        if not (is_named or (is_downstream and needed & reached)):
+            return False
+        reached.add(work.key)
+        # Work that was built on a result which this repair replaces would be out of date at once.
+        is_stale = work.key in selection.out_of_date or bool(needed & redone)
+        if job.id in selection.excluded or not _is_selected(work, request, is_stale=is_stale):
+            return False
+        if not (request.mark_done or work.outcome is Outcome.OPEN):
+            redone.add(work.key)
+        return True
+
+    return all_candidates(view, past, jobs, is_wanted)
+
+
+def is_latest(view: View, job: Job, work: WorkRecord, now_us: Instant) -> bool:
+    """Return whether no later fire time of a job has come yet. Other work always is the latest."""
+    following_us = view.fires(job).next_after(work.fire_us) if work.cause.has_fire_time else None
+    return following_us is None or following_us >= min(view.next_us(job.id) or now_us, now_us)
 
 
 def _as_previous(candidate: Candidate, *, will_run: bool) -> WorkRecord:
@@ -77,10 +120,15 @@ def _as_previous(candidate: Candidate, *, will_run: bool) -> WorkRecord:
     return structs.replace(work, released_us=late_us) if has_taken else work
 
 
-def _is_selected(work: WorkRecord, request: RepairRequest) -> bool:
+def _is_selected(work: WorkRecord, request: RepairRequest, *, is_stale: bool) -> bool:
     if work.cause is Trigger.WORKFLOW or work.reason_code is Reason.OTHER_REGION:
         return False
+    if request.mark_wrong:
+        is_marked = work.reason_code is Reason.MARKED_WRONG
+        return work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time and not is_marked
     if work.is_outstanding or work.outcome is Outcome.OPEN:
+        return True
+    if work.outcome is Outcome.SUCCEEDED and is_stale:
         return True
     if work.outcome is Outcome.SUCCEEDED and (request.which != "all" or request.mark_done):
         return False
@@ -88,15 +136,27 @@ def _is_selected(work: WorkRecord, request: RepairRequest) -> bool:
 
 
 def _required(
-    job: Job, work: WorkRecord, own: list[WorkRecord], upstream: list[tuple[Job, list[WorkRecord]]]
+    view: View,
+    job: Job,
+    work: WorkRecord,
+    own: list[WorkRecord],
+    upstream: list[tuple[Job, list[WorkRecord]]],
 ) -> dict[str, list[WorkRecord]]:
     """Return the work that a fire time depends on. `own` and `upstream` have the timelines."""
     if job.spec.dependencies is None or not work.cause.has_fire_time:
         return {}
-    required = {
-        f"{other.namespace}/{other.name}": required_work(job, work.fire_us, own, other, timeline)
-        for other, timeline in upstream
-    }
+    required, at = {}, work.fire_us
+    for other, timeline in upstream:
+        times = needed_times(job, at, work.original_us, other)
+        if times is None:
+            works = required_work(job, at, own, other, timeline)
+        elif (view.next_us(other.id) or times[1]) < times[1]:
+            works = [
+                unscheduled_work(other.id, 0, at + 1, "its run for this period is not due yet")
+            ]
+        else:
+            works = work_in_period(other.id, timeline, times, at)
+        required[f"{other.namespace}/{other.name}"] = works
     if job.spec.dependencies.wait_for_previous:
-        required[f"{job.namespace}/{job.name}"] = previous_work(own, work.fire_us)
+        required[f"{job.namespace}/{job.name}"] = previous_work(own, at)
     return required

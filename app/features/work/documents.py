@@ -10,32 +10,33 @@ from engine.core.ids import Instant, JobId
 from engine.model.runs.context import Trigger
 from engine.model.runs.repair import ItemState, Repair
 from engine.model.runs.work import WorkRecord
-from engine.scheduler.run_values import local_date
 from engine.state.view import View
-from engine.timing.zones import find_zone
+from engine.timing.periods import Dates
 
 
 def work_identity(
-    view: View, key: str, job_id: JobId, fire_us: Instant, zone: str = ""
+    view: View, key: str, job_id: JobId, fire_us: Instant, zone: str = "", original_us: Instant = 0
 ) -> schemas.WorkIdentity:
     """Return the fields that name a piece of work."""
     job = view.job(job_id)
-    zone = zone or (job.spec.timezone if job else "UTC")
+    dates = job.dates if job else Dates(None, "UTC")
+    if zone and not dates.covers:
+        dates = Dates(None, zone)
     return {
         "work": key,
         "job_id": job_id,
         "job": f"{job.namespace}/{job.name}" if job else "",
         "scheduled_time": rfc3339(fire_us),
-        "date": local_date(find_zone(zone), fire_us),
-        "timezone": zone,
+        "date": str(dates.date_of(fire_us, original_us)),
+        "timezone": dates.zone_at(fire_us),
     }
 
 
-def work_document(view: View, work: WorkRecord) -> schemas.Work:
-    """Return a piece of work with its outcome."""
+def work_document(view: View, work: WorkRecord, out_of_date: str = "") -> schemas.Work:
+    """Return a piece of work with its outcome. `out_of_date` says why it is, if it is."""
     is_step = work.cause is Trigger.WORKFLOW
     return {
-        **work_identity(view, work.key, work.job_id, work.fire_us),
+        **work_identity(view, work.key, work.job_id, work.fire_us, original_us=work.original_us),
         "kind": "fire_time" if work.cause.has_fire_time else "step" if is_step else "request",
         "fire_time": rfc3339(work.original_us or work.fire_us),
         "fires": work.fires,
@@ -43,7 +44,8 @@ def work_document(view: View, work: WorkRecord) -> schemas.Work:
         "outcome": work.outcome.value,
         "execution_id": work.run,
         "is_repeated": work.is_repeated,
-        "reason": work.reason,
+        "is_out_of_date": bool(out_of_date),
+        "reason": out_of_date or work.reason,
         "completed_at": rfc3339(work.decided_us or None),
     }
 
@@ -83,7 +85,15 @@ def repair_document(view: View, repair: Repair) -> schemas.RepairDetail:
             "execution_id": item.run,
             "reason": item.reason,
             "inputs": {},
+            "may_ignore_date": False,
         }
         for item in repair.items.values()
     ]
-    return {**repair_summary(view, repair), "items": items, "left_out": [], "plan": ""}
+    takes_turns = any(item.turn for item in repair.items.values())
+    return {
+        **repair_summary(view, repair),
+        "items": items,
+        "takes_turns": takes_turns,
+        "left_out": [],
+        "plan": "",
+    }

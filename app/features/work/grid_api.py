@@ -17,8 +17,16 @@ from app.api.envelope import ResponseModel, errors
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up
-from app.features.work.grid_counts import STATES, CellState, Counts, DayCounter, unfinished_work
-from app.features.work.selection import in_dependency_order, select_jobs
+from app.features.work.grid_counts import (
+    STATES,
+    CellState,
+    Counts,
+    DayCounter,
+    Unfinished,
+    unfinished_work,
+)
+from app.features.work.out_of_date import visible_out_of_date
+from app.features.work.selection import chains_of, select_jobs
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_target_name, normalize_target_name
 from engine.model.jobs.job import Job
@@ -38,7 +46,8 @@ class WorkCell(ResponseModel):
 
     state: CellState | None
     """The worst state; null without work. `queued` work waits for its turn in a repair, and
-    `repaired` work succeeded in a repeat or a backfill, or was marked as done."""
+    `repaired` work succeeded in a repeat or a backfill, or was marked as done. `out_of_date` work
+    succeeded, but was marked as wrong or was built on a result that has been replaced."""
     counts: dict[str, int]
     """The number of pieces of work in each state, worst first."""
 
@@ -82,11 +91,11 @@ async def read_work_grid(
         date | None, Query(description="The last day. Default: the latest date in any job's zone.")
     ] = None,
     unfinished: Annotated[
-        bool, Query(description="Only chains with failed, missed, open or queued work.")
+        bool, Query(description="Only chains with outstanding, open or queued work.")
     ] = False,
     limit: Annotated[int, Query(ge=1, le=10_000, description="The most jobs.")] = 1_000,
 ) -> Reply[WorkGrid]:
-    """Count the work of jobs by state, for each date in their own time zones."""
+    """Count the work of jobs by state, for each date that the work has."""
     if through and not 1972 <= through.year < 2400:
         raise invalid("through", "is out of range", "a date between 1972 and 2399")
     services = services_of(request)
@@ -100,7 +109,12 @@ async def read_work_grid(
         last = through or _today(jobs, services.clock.now_us())
         dates = [last - timedelta(ago) for ago in reversed(range(days))]
         counter = DayCounter(services.view, services.history, jobs, dates)
-        rows = counter.count(open_work) if jobs else {}
+        stale = visible_out_of_date(request, counter.periods)
+        flagged = {
+            key: Unfinished(work.job_id, work.fire_us, "out_of_date", work.original_us)
+            for key, (work, _) in stale.items()
+        }
+        rows = counter.count(flagged | open_work) if jobs else {}
         if unfinished:
             chains = [chain for chain in chains if any(_is_unfinished(rows[j.id]) for j in chain)]
         return _document(chains, dates, rows, limit)
@@ -121,22 +135,14 @@ def _matches(job: Job, tags: Sequence[str], target: str) -> bool:
 
 def _chains(jobs: Sequence[Job]) -> list[list[Job]]:
     """Group the jobs that dependencies connect. Single jobs come last."""
-    groups = {_name(job): [job] for job in jobs}
-    for job in jobs:
-        for upstream in filter(groups.__contains__, job.spec.depends_on):
-            small, large = sorted((groups[upstream], groups[_name(job)]), key=len)
-            if small is not large:
-                large.extend(small)
-                groups |= dict.fromkeys(map(_name, small), large)
-    distinct = {group[0].id: group for group in groups.values()}.values()
-    chains = [_as_tree(group) if group[1:] else group for group in distinct]
+    chains = [_as_tree(group) if group[1:] else group for group in chains_of(jobs)]
     return sorted(chains, key=lambda chain: (len(chain) == 1, _name(chain[0])))
 
 
 def _as_tree(jobs: list[Job]) -> list[Job]:
     """Order a chain so that each job is below its last upstream, with its own dependents."""
     paths: dict[str, tuple[int, ...]] = {}
-    for position, job in enumerate(in_dependency_order(jobs)):
+    for position, job in enumerate(jobs):
         parent = max((paths.get(name, ()) for name in job.spec.depends_on), default=())
         paths[_name(job)] = (*parent, position)
     return sorted(jobs, key=lambda job: paths[_name(job)])

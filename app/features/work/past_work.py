@@ -18,6 +18,7 @@ from engine.core.ids import Instant, JobId
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status
@@ -81,6 +82,10 @@ class PastWork:
         """Return a job's work, oldest first."""
         return sorted(self._records[job.id].values(), key=lambda work: work.fire_us)
 
+    def period_of(self, job: Job) -> Span:
+        """Return the range of a job's fire times that was loaded."""
+        return self._periods[job.id]
+
     def timeline(self, job: Job) -> list[WorkRecord]:
         """Return the work of a job that dependencies can ask for."""
         return [
@@ -112,7 +117,10 @@ class PastWork:
                 # The schedules may have changed since, hence the margin.
                 end_us = self._view.fires(upstream).next_after(period[1]) or self._now_us
                 end_us = self._view.fires(job).next_after(end_us) or self._now_us
-                self._extend(job, period[0], min(end_us + DAY_US, self._now_us + 1))
+                # With `covers`, a run can also be due before the upstream run for its period.
+                length_us = job.spec.covers.longest_us if job.spec.covers else 0
+                end_us = min(end_us + DAY_US + length_us, self._now_us + 1)
+                self._extend(job, period[0] - length_us, end_us)
         if job.spec.dependencies and job.spec.dependencies.wait_for_previous:
             self._extend(job, self._now_us, self._now_us + 1)
 
@@ -133,6 +141,9 @@ class PastWork:
                     )
                 else:
                     self._extend(upstream, start_us, end_us)
+                for at_us in (start_us, end_us - 1):
+                    if times := needed_times(job, at_us, 0, upstream):
+                        self._extend(upstream, times[0], min(times[1], self._now_us + 1))
         self._extend_backwards(upstream_ids)
         return {*dependents, *upstream_ids}
 
@@ -191,12 +202,17 @@ class PastWork:
             for at in schedule.between(start, last_us, most or self._remaining + 1)
         ]
         self._count(len(fires))
-        originals = {
-            work.original_us or work.fire_us
-            for work in records.values()
-            if work.cause.has_fire_time
-        }
-        if not period.run:  # a day that has run under another schedule is not missing
+        recorded = [work for work in records.values() if work.cause.has_fire_time]
+        originals = {work.original_us or work.fire_us for work in recorded}
+        if job.spec.covers:  # a period has one piece of work, whatever its time was
+            position_of = job.dates.position_of
+            known = {position_of(work.fire_us, work.original_us) for work in recorded}
+            fires = [
+                at
+                for at in fires
+                if position_of(at, self._view.original_time(job, at)) not in known
+            ]
+        elif not period.run:  # a day that has run under another schedule is not missing
             zone = find_zone(spec.timezone)
             times = (
                 work.fire_us for work in records.values() if work.run and work.cause.has_fire_time

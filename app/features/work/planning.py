@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from hashlib import blake2b
@@ -11,12 +11,14 @@ from typing import Final, Literal, NamedTuple
 from msgspec import json, structs
 
 from app.api.problems import invalid
-from app.features.work.candidates import Candidate, find_candidates
+from app.features.work.candidates import Candidate, Selection, find_candidates, is_latest
 from app.features.work.manual_runs import done_by_hand, redundant_starts
+from app.features.work.ordering import in_order
+from app.features.work.out_of_date import OutOfDate, find_out_of_date
 from app.features.work.past_work import PastWork
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import in_dependency_order
-from app.features.workflows.resume import ResumePlanner
+from app.features.workflows.resume import ResumeOptions, ResumePlanner
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import from_datetime
@@ -27,6 +29,7 @@ from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.coverage import uses_date
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import (
     Verdict,
@@ -41,7 +44,6 @@ from engine.model.runs.repair import Action, RepairItem
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of, jobs_within
 from engine.state.view import View
-from engine.timing.schedule import Span
 
 HISTORY_WAIT_S: Final = 10.0
 PLAN_BYTES_MAX: Final = 8 << 20
@@ -64,6 +66,8 @@ class RepairPlan:
     items: dict[str, RepairItem] = field(default_factory=dict)
     known: dict[str, WorkRecord] = field(default_factory=dict)
     left_out: list[LeftOut] = field(default_factory=list)
+    undated: set[str] = field(default_factory=set)
+    """The work of earlier days whose job shows no sign of using its date."""
 
     @property
     def digest(self) -> str:
@@ -76,7 +80,13 @@ class RepairPlanner:
     """Plans one repair. It must see every namespace, because a dependency may be in any."""
 
     def __init__(
-        self, view: View, history: Readable, queries: Queries, request: RepairRequest, actor: str
+        self,
+        view: View,
+        history: Readable,
+        queries: Queries,
+        request: RepairRequest,
+        actor: str,
+        now_us: Instant,
     ):
         self._view, self._history, self._queries = view, history, queries
         self._request, self._actor = request, str(actor)
@@ -92,13 +102,15 @@ class RepairPlanner:
         self._undone = set[str]()
         """The work that is left out, and that no open run does either."""
         self._done_by_hand: dict[str, WorkRecord] = {}
+        self._out_of_date: dict[str, OutOfDate] = {}
+        self._selected_jobs: Collection[JobId] = ()
+        self._uses_date: dict[JobId, bool] = {}
+        self._now_us = now_us
         self._plan = RepairPlan(view.applied_index)
 
-    def plan(
-        self, jobs: Sequence[Job], spans: Mapping[JobId, Sequence[Span]], now_us: Instant
-    ) -> RepairPlan:
+    def plan(self, jobs: Sequence[Job], selection: Selection) -> RepairPlan:
         """Plan the work in some jobs' time ranges, and the other jobs' work that needs it."""
-        plan, jobs = self._plan, in_dependency_order(jobs)
+        plan, jobs, request = self._plan, in_dependency_order(jobs), self._request
         if not self._history.wait_for(plan.index, HISTORY_WAIT_S):
             raise Refused(
                 "CONFLICT", "this node's history is behind; try again, or use another node"
@@ -107,12 +119,16 @@ class RepairPlanner:
             self._view,
             self._history,
             jobs,
-            spans,
+            selection.spans,
             self._open_runs,
-            now_us=now_us,
-            is_complete=self._request.which != "outstanding",
+            now_us=self._now_us,
+            is_complete=request.which != "outstanding" or request.mark_wrong,
         )
-        selected = [*find_candidates(self._view, past, jobs, spans, self._request)]
+        self._selected_jobs = selection.spans.keys() if request.selection else ()
+        periods = {job.id: past.period_of(job) for job in jobs}
+        self._out_of_date = find_out_of_date(self._view, self._history, periods, self._now_us)
+        selection = selection._replace(out_of_date=self._out_of_date.keys())
+        selected = [*find_candidates(self._view, past, jobs, selection, request)]
         if len(selected) > limits.REPAIR_WORK.maximum:
             reason = f"more than {limits.REPAIR_WORK.amount} are selected"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
@@ -127,8 +143,14 @@ class RepairPlanner:
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
-        ordered = enumerate(sorted(plan.items.values(), key=lambda item: item.fire_us))
-        plan.items = {item.work: structs.replace(item, position=index) for index, item in ordered}
+        is_mark = request.mark_done or request.mark_wrong
+        ordered = in_order(
+            self._view,
+            plan.items.values(),
+            newest_first=request.newest_first,
+            takes_turns=self._view.rules().repairs_in_turns and not (request.overlap or is_mark),
+        )
+        plan.items = {item.work: item for item in ordered}
         if len(json.encode((plan.items, plan.known))) > PLAN_BYTES_MAX:
             reason = "the inputs and dependencies of this work are too large for one repair"
             raise invalid("since", reason, "choose a shorter period or fewer jobs")
@@ -151,8 +173,12 @@ class RepairPlanner:
 
     def _add(self, past: PastWork, candidate: Candidate) -> None:
         job, work, _ = candidate
+        if work.outcome is Outcome.SUCCEEDED and self._is_superseded(candidate):
+            return
         action, reason = self._action(candidate)
-        if action is Action.MARK_DONE or self._was_released(candidate):
+        if not action.is_mark and self._may_ignore_date(candidate):
+            self._plan.undated.add(work.key)
+        if action.is_mark or self._was_released(candidate):
             candidate = candidate._replace(required={})
         context = self._context(past, candidate)
         item = self._obstacle(candidate, action, context) or RepairItem(
@@ -171,7 +197,8 @@ class RepairPlanner:
             reason=reason,
         )
         may_resume = job.spec.is_workflow and action in (Action.RESUME, Action.RUN)
-        if isinstance(item, RepairItem) and may_resume and not self._starts_afresh(candidate):
+        resumes = may_resume and not self._starts_afresh(candidate)
+        if isinstance(item, RepairItem) and (resumes or (self._steps(job) and not action.is_mark)):
             item = self._with_checkpoint(job, work, item)
         if isinstance(item, LeftOut):
             self._leave_out(item)
@@ -184,8 +211,18 @@ class RepairPlanner:
         job, work, _ = candidate
         if self._request.mark_done:
             return Action.MARK_DONE, ""
+        if self._request.mark_wrong:
+            return Action.MARK_WRONG, ""
+        if self._is_superseded(candidate):
+            return Action.MARK_DONE, "only the job's latest day is worth repeating"
+        if stale := self._out_of_date.get(work.key):
+            return Action.RUN_AGAIN, f"out of date: {stale.reason}"
         if work.outcome is Outcome.SUCCEEDED:
-            return Action.RUN_AGAIN, "it has already succeeded"
+            is_reached = self._request.which != "all"
+            return (
+                Action.RUN_AGAIN,
+                "its upstream runs again" if is_reached else "it has already succeeded",
+            )
         is_afresh, reason = self._starts_afresh(candidate), ""
         if work.stand_in and work.stand_in[1] is Status.SUCCESS:
             reason = f"the manual run {work.stand_in[0]} may have done this; if so, mark it as done"
@@ -195,9 +232,31 @@ class RepairPlanner:
             return Action.RUN, reason
         return Action.RESUME if job.spec.is_workflow and not is_afresh else Action.RERUN, reason
 
+    def _is_superseded(self, candidate: Candidate) -> bool:
+        """Return whether a job with `latest_only` has later work. Selected work runs regardless."""
+        job, work, _ = candidate
+        if not job.spec.latest_only or job.id in self._selected_jobs:
+            return False
+        return not is_latest(self._view, job, work, self._now_us)
+
+    def _may_ignore_date(self, candidate: Candidate) -> bool:
+        """Return whether a run for an earlier day might process the present one instead."""
+        job, work, _ = candidate
+        is_earlier_day = job.dates.date_of(work.fire_us) < job.dates.date_of(self._now_us)
+        if not (is_earlier_day and work.cause.has_fire_time):
+            return False
+        if job.id not in self._uses_date:
+            self._uses_date[job.id] = uses_date(job.spec)
+        return not self._uses_date[job.id]
+
+    def _steps(self, job: Job) -> list[str]:
+        """Return those of the steps to start from that a job has."""
+        nodes = graph_of(job).nodes if job.spec.is_workflow and self._request.from_steps else ()
+        return [step for step in self._request.from_steps if step in nodes]
+
     def _starts_afresh(self, candidate: Candidate) -> bool:
         """Return whether earlier inputs and steps are void, as when upstream work is done again."""
-        if self._request.which == "all":
+        if self._request.which == "all" or candidate.work.outcome is Outcome.SUCCEEDED:
             return candidate.work.cause.has_fire_time
 
         if any(other.key in self._plan.items for other in candidate.needs):
@@ -287,7 +346,7 @@ class RepairPlanner:
             return LeftOut(work, "open", f"run {work.run} {progress}")
         if work.key in self._repairs:
             return LeftOut(work, "open", f"it is part of the repair {self._repairs[work.key]}")
-        if action is Action.MARK_DONE:
+        if action.is_mark:
             return None
         for run in self._view.open_executions(job.id):
             if run.full_context.stands_in_us == work.fire_us and not run.full_context.deviation:
@@ -307,11 +366,15 @@ class RepairPlanner:
             return LeftOut(work, "blocked", f"{unmet}, and is not part of this repair")
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
-        if self._request.which == "all":  # otherwise it would run on the data that is to be redone
+        if self._is_redone(work):  # otherwise it would run on the data that is to be redone
             for name, works in candidate.required.items():
                 if any(other.key in self._undone for other in works):
                     return LeftOut(work, "blocked", f"it depends on {name}, which is left out")
         return None
+
+    def _is_redone(self, work: WorkRecord) -> bool:
+        """Return whether work is meant to run again, even if it has had its effect."""
+        return self._request.which == "all" or work.outcome is Outcome.SUCCEEDED
 
     def _leave_out(self, left_out: LeftOut) -> None:
         self._plan.left_out.append(left_out)
@@ -342,7 +405,7 @@ class RepairPlanner:
                 [job],
                 not {work.status, work.with_stand_in().status} <= {Status.FAILED, Status.SKIPPED},
             )
-        if self._request.which == "all" or (job.spec.repeatable and self._timed_out(work)):
+        if self._is_redone(work) or (job.spec.repeatable and self._timed_out(work)):
             senders = [sender for sender in senders if not sender.spec.repeatable]
         return had_effect and any(sender.spec.has_at_most_once_request for sender in senders)
 
@@ -361,9 +424,14 @@ class RepairPlanner:
         parameters = {"job": job.id, "work": work.key, "run": work.run, "since": work.decided_index}
         row = fetch_one(self._history, sql("last_started_run"), parameters)
         if row is None or (run := self._queries.execution(row[0])) is None:
-            return structs.replace(item, action=Action.RUN)
+            return (
+                item
+                if item.action is Action.RUN_AGAIN
+                else structs.replace(item, action=Action.RUN)
+            )
         try:
-            resume = ResumePlanner(self._view, self._history, self._queries).plan(job, run)
+            planner = ResumePlanner(self._view, self._history, self._queries)
+            resume = planner.plan(job, run, ResumeOptions(restart_from=self._steps(job)))
         except InvalidDocument as error:
             return LeftOut(work, "cannot_run", str(error))
         if resume.risks and not self._request.force:
@@ -371,7 +439,7 @@ class RepairPlanner:
         earlier = contexts_of(self._history, [run["id"]])[run["id"]]
         return structs.replace(
             item,
-            action=Action.RESUME,
+            action=Action.RUN_AGAIN if item.action is Action.RUN_AGAIN else Action.RESUME,
             checkpoint=resume.checkpoint,
             repeats=run["id"],
             context=earlier.for_repeat(run["id"], self._actor),

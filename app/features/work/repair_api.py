@@ -2,37 +2,43 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, cast
 
 from fastapi import Depends
+from msgspec import UNSET
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_model
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.work import schemas
+from app.features.work.candidates import Selection
 from app.features.work.documents import (
     repair_document,
     repair_summary,
     work_identity,
 )
 from app.features.work.planning import RepairPlan, RepairPlanner
-from app.features.work.selection import requested_spans, with_downstream
+from app.features.work.selection import requested_spans, why_no_work, with_downstream
 from app.node.services import Services
 from app.writes.policies import add_warning
 from app.writes.refused import forbidden
 from app.writes.run_previews import previewed_inputs
-from engine.core.errors import Problem
-from engine.core.ids import Instant, repair_id
+from engine.core.clock import MINUTE_US
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant, JobId, repair_id
 from engine.guard.caller import Caller
 from engine.guard.need import Need, needs_on_job
 from engine.guard.policy.runs import describe_hold
 from engine.model.jobs.job import Job
-from engine.model.runs.repair import Action, Repair
+from engine.model.runs.repair import Action, Pace, Repair
+from engine.model.workflows.workflow import graph_of
 from engine.state.messages.repairs import CancelRepair, StartRepair
 from engine.state.view import View
 
@@ -57,14 +63,13 @@ router = ApiRouter(
 async def start_repair(
     request: Request, key: Key, dry_run: bool = False
 ) -> Reply[schemas.RepairDetail]:
-    """Repair work in the order of its dependencies, or mark it as done.
+    """Repair work in the order of its dependencies, or mark it as done or as wrong.
 
     With `dry_run`, or if there is nothing to repair, the response only has the plan.
     """
     services, actor = services_of(request), cast("Caller", actor_of(request))
     body = await read_model(request, schemas.RepairRequest)
-    if body.mark_done and not body.note.strip():
-        raise invalid("note", "is missing", "say why the work counts as done")
+    _check_marks(body)
     if not dry_run and (earlier := services.view.repair(repair_id(key))):  # a repeated request
         return answer(repair_document(services.view, earlier), 202)
     now_us = _planning_time(services, body)
@@ -80,7 +85,8 @@ async def start_repair(
         namespaces=tuple(sorted({job.namespace for job in jobs if job})),
         planned_index=plan.index,
         parallel=body.parallel,
-        note=body.note,
+        pace=Pace(interval_us=MINUTE_US // body.per_minute) if body.per_minute else UNSET,
+        note=body.note or _default_note(plan),
         by=str(actor),
     )
     if dry_run or not repair.namespaces:
@@ -92,10 +98,14 @@ async def start_repair(
         )
         await services.gate.proposer.propose(command, actor, key)
         document = _find(services, repair_id(key))
+    for item in document["items"]:
+        item["may_ignore_date"] = item["work"] in plan.undated
     document["plan"] = token
     document["left_out"] = [
         {
-            **work_identity(services.view, work.key, work.job_id, work.fire_us),
+            **work_identity(
+                services.view, work.key, work.job_id, work.fire_us, original_us=work.original_us
+            ),
             "code": code,
             "reason": reason,
         }
@@ -134,6 +144,22 @@ def _find(services: Services, identity: str) -> schemas.RepairDetail:
     return repair_document(services.view, repair)
 
 
+def _check_marks(body: schemas.RepairRequest) -> None:
+    if body.mark_done and body.mark_wrong:
+        raise invalid("mark_wrong", "cannot be combined with mark_done", "use only one of them")
+    if (body.mark_done or body.mark_wrong) and not body.note.strip():
+        state = "done" if body.mark_done else "wrong"
+        raise invalid("note", "is missing", f"say why the work counts as {state}")
+    if body.mark_wrong and not (body.selection or "since" in body.model_fields_set):
+        raise invalid("since", "is missing", "say which days are wrong")
+
+
+def _default_note(plan: RepairPlan) -> str:
+    """Return the note for work that is marked as done because its job has `latest_only`."""
+    is_marking = any(item.action is Action.MARK_DONE for item in plan.items.values())
+    return "only the latest day is worth repeating" if is_marking else ""
+
+
 def _planning_time(services: Services, body: schemas.RepairRequest) -> Instant:
     """Return the time from which a period such as `7d` is counted: now, or that of the preview."""
     now_us, previewed = services.clock.now_us(), body.plan.partition("-")[0]
@@ -159,9 +185,52 @@ def _plan(
 
     if body.downstream:
         jobs = with_downstream(services.view, jobs, is_permitted)
-    return RepairPlanner(node.view, node.history, node.queries, body, actor).plan(
-        jobs, spans, now_us
-    )
+        _warn_about_hidden_dependents(services.view, node.view, jobs)
+    _check_options(body, jobs)
+    selection = Selection(spans, _excluded(services, body, jobs))
+    planner = RepairPlanner(node.view, node.history, node.queries, body, actor, now_us)
+    plan = planner.plan(jobs, selection)
+    if body.needs_work and body.selection and not (plan.items or plan.left_out):
+        cell = body.selection[0]
+        job = find_job(services, cell.job, body.namespace or None)
+        raise InvalidDocument([why_no_work(services.view, job, cell.at, now_us)])
+    return plan
+
+
+def _warn_about_hidden_dependents(visible: View, whole: View, jobs: Sequence[Job]) -> None:
+    for job in jobs:
+        if any(visible.job(user.id) is None for user in whole.waited_for_by(job.id)):
+            message = (
+                f"{job.name} has dependents in another namespace; they and the jobs after them "
+                "are not part of this repair"
+            )
+            add_warning("job", (job.namespace, job.name), "downstream", message)
+
+
+def _excluded(services: Services, body: schemas.RepairRequest, jobs: Sequence[Job]) -> set[JobId]:
+    """Return the jobs to pass over. A bare name means one of the repair's jobs."""
+    excluded = set()
+    for name in body.exclude:
+        matches = {
+            job.id for job in jobs if name in (job.id, job.name, f"{job.namespace}/{job.name}")
+        }
+        if not matches:
+            known = find_job(services, name, body.namespace or None)
+            raise invalid("exclude", f"{known.name} is not part of this repair", "remove it")
+        excluded |= matches
+    return excluded
+
+
+def _check_options(body: schemas.RepairRequest, jobs: Sequence[Job]) -> None:
+    if body.from_steps:
+        steps = {step for job in jobs if job.spec.is_workflow for step in graph_of(job).nodes}
+        if unknown := [step for step in body.from_steps if step not in steps]:
+            hint = f"one of {', '.join(sorted(steps))}" if steps else "it applies only to workflows"
+            raise invalid("from_steps", f"no selected job has the step {unknown[0]}", hint)
+    for job in jobs if body.newest_first else ():
+        if job.spec.dependencies and job.spec.dependencies.wait_for_previous:
+            reason = f"each day of {job.name} needs the previous one"
+            raise invalid("newest_first", reason, "repair that job oldest first")
 
 
 def _missing_permission(actor: Caller, job: Job) -> Need | None:
@@ -175,7 +244,7 @@ def _preview(view: View, repair: Repair, now_us: Instant) -> schemas.RepairDetai
     for shown, item in zip(
         document["items"][:PREVIEWED_INPUTS_MAX], repair.items.values(), strict=False
     ):
-        if (job := view.job(item.job_id)) and item.context and item.action is not Action.MARK_DONE:
+        if (job := view.job(item.job_id)) and item.context and not item.action.is_mark:
             shown["inputs"] = previewed_inputs(view, job, item.context)
             if hold := view.held_at(job, now_us):
                 shown["reason"] = f"will wait: {describe_hold(hold)}"

@@ -23,7 +23,8 @@ class WorkIdentity(ResponseModel):
     """The job as namespace/name; empty if it was deleted."""
     scheduled_time: str
     date: str
-    """The date of `scheduled_time` in the job's time zone, which expressions read as `run.date`."""
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time` in
+    its time zone. Commands get it as `CHRONOS_DATE`."""
     timezone: str
 
 
@@ -40,6 +41,8 @@ class Work(WorkIdentity):
     execution_id: str
     """The run that decided the outcome, or that is open."""
     is_repeated: bool
+    is_out_of_date: bool
+    """Whether the work succeeded, but was marked as wrong or built on a replaced result."""
     reason: str
     completed_at: str | None
 
@@ -56,7 +59,7 @@ class WorkSelection(ApiModel):
 
     job: str
     at: str
-    """A date in the job's time zone, or the work's `scheduled_time`."""
+    """The work's `date`, or its `scheduled_time`."""
     through: str = ""
     """The last date or time, if the selection is longer."""
 
@@ -71,7 +74,7 @@ class RepairRequest(ApiModel):
     namespace: str = ""
     """Limits the tags. Alone, it selects all of its jobs."""
     since: str = "7d"
-    """A duration before now, a time, or a date in each job's time zone."""
+    """A duration before now, a time, or the `date` of the first work."""
     until: str = ""
     """The exclusive end, in the same forms. Default: now."""
     selection: list[WorkSelection] = Field([])
@@ -79,18 +82,31 @@ class RepairRequest(ApiModel):
     incidents: list[str] = Field([])
     """Instead, the work that these incidents cost."""
     which: Which = "outstanding"
-    """`outstanding` is failed and missed work. `incomplete` adds the fire times that were skipped
-    or never scheduled, and `all` also runs successful ones again."""
+    """`outstanding` is failed, missed and out-of-date work. `incomplete` adds the fire times that
+    were skipped or never scheduled, and `all` also runs successful ones again."""
     downstream: bool = False
     """Includes the work that depends on this work."""
+    needs_work: bool = False
+    """Refuses a `selection` without any work, and names a date that has some."""
+    exclude: list[str] = Field([])
+    """Jobs whose work is left as it is, by ID or name."""
+    from_steps: list[str] = Field([])
+    """Workflows repeat these steps and those after them, and reuse the others."""
     mark_done: bool = False
     """Records the work as done instead of running it."""
+    mark_wrong: bool = False
+    """Records successful work as wrong, which makes it and its dependents out of date."""
     force: bool = False
     """Includes work that may already have had its effect."""
     parallel: int = Field(10, ge=1, le=100)
     """The most jobs that run at once."""
+    overlap: bool = False
+    """Lets a job start its next day while its dependents still work on the previous one."""
+    newest_first: bool = False
+    per_minute: int = Field(0, ge=0, le=60_000)
+    """The most runs that start in a minute. 0 means no limit."""
     note: str = Field("", max_length=limits.NOTE.maximum)
-    """Needed with `mark_done`."""
+    """Needed with `mark_done` and `mark_wrong`."""
     plan: str = ""
     """From a preview. The request is refused if it would now do other work."""
 
@@ -98,12 +114,14 @@ class RepairRequest(ApiModel):
 class RepairItem(WorkIdentity):
     """One piece of work in a repair."""
 
-    action: Literal["run", "rerun", "resume", "run_again", "mark_done"]
+    action: Literal["run", "rerun", "resume", "run_again", "mark_done", "mark_wrong"]
     state: Literal["waiting", "running", "succeeded", "failed", "blocked", "cancelled"]
     execution_id: str
     reason: str
     inputs: dict[str, Any]
     """For the first 200 items of a preview, the inputs that the run will get."""
+    may_ignore_date: bool
+    """In a preview, set for an earlier day of a job that shows no sign of using its date."""
 
 
 class LeftOutWork(WorkIdentity):
@@ -133,6 +151,8 @@ class RepairDetail(RepairSummary):
     """A repair with its items, in order."""
 
     items: list[RepairItem]
+    takes_turns: bool
+    """Whether each chain finishes one day before it starts the next."""
     left_out: list[LeftOutWork]
     """Like `plan`, it is only filled in the response to a start or a preview."""
     plan: str

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from datetime import date, timedelta
-from functools import partial
+from datetime import date
 
 from app.api.job_lookup import find_job
 from app.api.problems import invalid, not_found
-from app.features.work.schemas import RepairRequest
+from app.features.work.schemas import RepairRequest, WorkSelection
 from app.node.services import Services
 from engine.core.durations import parse_duration
-from engine.core.errors import InvalidDocument
+from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.core.ranges import merge_spans
 from engine.model.jobs.dependencies import sort_by_dependencies
@@ -23,7 +21,10 @@ from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.moments import parse_moment
+from engine.timing.moves import day_start
+from engine.timing.periods import Dates
 from engine.timing.schedule import Span
+from engine.timing.zones import find_zone
 
 
 def select_jobs(
@@ -47,19 +48,23 @@ def select_jobs(
 
 
 def periods_of(jobs: Iterable[Job], since: str, until: str, now_us: Instant) -> dict[JobId, Span]:
-    """Return the period of each job, in whose time zone dates are read. None ends after now."""
-    zones, periods = {job.id: job.spec.timezone for job in jobs}, {}
-    for zone in {*zones.values()}:
-        start_us = _instant(since, zone, now_us, "since")
-        end_us = _instant(until, zone, now_us, "until") if until else now_us + 1
-        if start_us >= end_us:
-            raise invalid(
-                "since",
-                "is not before the end of the period",
-                "an earlier time; the end is exclusive",
-            )
-        periods[zone] = start_us, min(end_us, now_us + 1)
-    return {job_id: periods[zone] for job_id, zone in zones.items()}
+    """Return the range of each job's fire times. A date means that of the work, as the job has it.
+
+    No range ends after now.
+    """
+    dates_by_job, periods = {job.id: job.dates for job in jobs}, {}
+    for dates in {*dates_by_job.values()}:
+        start_us = _instant(since, dates, now_us, "since")
+        end_us = _instant(until, dates, now_us, "until") if until else now_us + 1
+        by_clock = dates._replace(covers=None)
+        if _instant(since, by_clock, now_us, "since") >= (
+            _instant(until, by_clock, now_us, "until") if until else now_us + 1
+        ):
+            hint = "an earlier time; the end is exclusive"
+            raise invalid("since", "is not before the end of the period", hint)
+        end_us = min(end_us, now_us + 1)
+        periods[dates] = min(start_us, end_us), end_us
+    return {job_id: periods[dates] for job_id, dates in dates_by_job.items()}
 
 
 def incident_periods(view: View, identities: Iterable[str], now_us: Instant) -> dict[JobId, Span]:
@@ -74,10 +79,53 @@ def incident_periods(view: View, identities: Iterable[str], now_us: Instant) -> 
     return periods
 
 
-def _instant(text: str, zone: str, now_us: Instant, field: str) -> Instant:
+def _instant(text: str, dates: Dates, now_us: Instant, field: str) -> Instant:
     with suppress(InvalidDocument):
         return max(0, now_us - parse_duration(text))
-    return max(0, parse_moment(text, zone, now_us, field))
+    if day := _date_in(text, dates.timezone, now_us, field):
+        return max(0, dates.first_time_of(day))
+    return max(0, parse_moment(text, dates.timezone, now_us, field))
+
+
+def _date_in(text: str, timezone: str, now_us: Instant, field: str) -> date | None:
+    """Return the date that a text such as `yesterday` names, or None if it has a time of day."""
+    at_us = parse_moment(text, timezone, now_us, field)
+    is_date = ":" not in text and at_us == day_start(find_zone(timezone), at_us)
+    return Dates(None, timezone).date_of(at_us) if is_date and at_us > 0 else None
+
+
+def _selected_times(job: Job, cell: WorkSelection, now_us: Instant) -> Span:
+    """Return the range of fire times from the first to the last date or time of a selection."""
+    zone, last = job.spec.timezone, cell.through or cell.at
+    first_us, last_us = (parse_moment(text, zone, now_us, "selection") for text in (cell.at, last))
+    if first_us > last_us:
+        raise invalid("selection", "ends before it begins", "swap at and through")
+    if first_us > now_us:
+        return now_us + 1, now_us + 1
+    first_day, last_day = (_date_in(text, zone, now_us, "selection") for text in (cell.at, last))
+    start_us = job.dates.first_time_of(first_day) if first_day else first_us
+    end_us = last_us + 1
+    if last_day and last_us <= now_us:
+        end_us = job.dates.times_of(last_day, last_day)[1]
+    return min(start_us, now_us + 1), min(end_us, now_us + 1)
+
+
+def why_no_work(view: View, job: Job, text: str, now_us: Instant) -> Problem:
+    """Explain why a job has no work for a date, and name one that would work."""
+    if not job.spec.has_schedule:
+        return Problem("date", f"{job.name} has no schedule", "run it with the date as an input")
+    at_us = parse_moment(text, job.spec.timezone, now_us, "date")
+    day, fires = Dates(None, job.spec.timezone).date_of(min(at_us, now_us)), view.fires(job)
+    start_us, end_us = job.dates.times_of(day, day)
+    own_us = fires.next_after(start_us - 1)
+    reason = f"{job.name} has no run for {text}"
+    if at_us > now_us or (own_us and now_us < own_us < end_us):
+        reason = f"the run of {job.name} for {text} is not due yet"
+    nearest_us = fires.last_before(min(start_us, now_us)) or own_us
+    if nearest_us is None or nearest_us > now_us:
+        return Problem("date", reason, "remove the job's starts_at, or run it without a date")
+    nearest = job.dates.date_of(nearest_us, view.original_time(job, nearest_us))
+    return Problem("date", reason, f"the nearest date that has one is {nearest}")
 
 
 def requested_spans(
@@ -104,14 +152,8 @@ def requested_spans(
         raise invalid(min(extra), "cannot be combined with selection", "use only one of them")
     spans = defaultdict[JobId, list[Span]](list)
     for cell in request.selection:
-        job, last = find_job(services, cell.job, request.namespace or None), cell.through or cell.at
-        read = partial(parse_moment, zone=job.spec.timezone, now_us=now_us, field="selection")
-        start_us, end_us = read(cell.at), read(last) + 1
-        if start_us >= end_us:
-            raise invalid("selection", "ends before it begins", "swap at and through")
-        if re.fullmatch(r"\d{4}-\d\d-\d\d", last) and end_us <= now_us:
-            end_us = read(str(date.fromisoformat(last) + timedelta(days=1)))
-        spans[job.id].append((start_us, min(end_us, now_us + 1)))
+        job = find_job(services, cell.job, request.namespace or None)
+        spans[job.id].append(_selected_times(job, cell, now_us))
     return {job_id: merge_spans(ranges) for job_id, ranges in spans.items()}
 
 
@@ -132,3 +174,18 @@ def in_dependency_order(jobs: Iterable[Job]) -> list[Job]:
     named = {f"{job.namespace}/{job.name}": job for job in jobs}
     order, _ = sort_by_dependencies({name: named[name].spec.depends_on for name in sorted(named)})
     return [named[name] for name in order]
+
+
+def chains_of(jobs: Sequence[Job]) -> list[list[Job]]:
+    """Group the jobs that dependencies connect, each group in the order of its dependencies."""
+    groups = {f"{job.namespace}/{job.name}": [job] for job in jobs}
+    for job in jobs:
+        for upstream in filter(groups.__contains__, job.spec.depends_on):
+            small, large = sorted(
+                (groups[upstream], groups[f"{job.namespace}/{job.name}"]), key=len
+            )
+            if small is not large:
+                large.extend(small)
+                groups |= {f"{each.namespace}/{each.name}": large for each in small}
+    distinct = {group[0].id: group for group in groups.values()}.values()
+    return [in_dependency_order(group) if group[1:] else group for group in distinct]

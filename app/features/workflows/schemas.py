@@ -29,7 +29,7 @@ class WorkflowDocument(JobDocument):
     """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
-    schedule: NotRequired[  # type: ignore[misc]  # unlike a job, a workflow has a default
+    schedule: NotRequired[
         Annotated[
             str,
             Field(

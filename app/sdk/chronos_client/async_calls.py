@@ -3181,7 +3181,7 @@ class AsyncRepairs(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.RepairDetail:
-        """Repair work in the order of its dependencies, or mark it as done.
+        """Repair work in the order of its dependencies, or mark it as done or as wrong.
 
         With `dry_run`, or if there is nothing to repair, the response only has the plan.
         """
@@ -3871,7 +3871,7 @@ class AsyncWork(AsyncAsking):
         unfinished: bool | None = None,
         limit: int | None = None,
     ) -> types.WorkGrid:
-        """Count the work of jobs by state, for each date in their own time zones.
+        """Count the work of jobs by state, for each date that the work has.
 
         Args:
             q: A job's namespace/name, or a part of it. Includes its chain.
@@ -3879,7 +3879,7 @@ class AsyncWork(AsyncAsking):
             target: Only jobs with this host:port or connection.
             days: The number of days.
             through: The last day. Default: the latest date in any job's zone.
-            unfinished: Only chains with failed, missed, open or queued work.
+            unfinished: Only chains with outstanding, open or queued work.
             limit: The most jobs.
         """
         result: types.WorkGrid = await self._asks(
@@ -3915,9 +3915,9 @@ class AsyncWork(AsyncAsking):
         Args:
             job: Only these jobs, by ID or name.
             tag: Also the jobs with these tags.
-            since: A duration before now, a time, or a date in each job's zone.
+            since: A duration before now, a time, or the first work's date.
             until: The exclusive end. Default: now.
-            outstanding: Only work that has failed or was missed, until it is repaired.
+            outstanding: Only failed, missed and out-of-date work, until it is repaired.
             incident: Only this incident's jobs. Its start replaces the period.
             limit: Maximum number of rows to return.
         """

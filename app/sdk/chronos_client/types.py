@@ -3141,9 +3141,17 @@ class EditedJob(TypedDict):
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
-    or @manually. Separate multiple cron expressions with semicolons.
+    """The job's schedule, or that of its upstream."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
     """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -4650,9 +4658,17 @@ class Job(TypedDict):
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
-    or @manually. Separate multiple cron expressions with semicolons.
+    """The job's schedule, or that of its upstream."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
     """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -4829,10 +4845,21 @@ class JobDocument(TypedDict):
     """The namespace that the job belongs to."""
     description: NotRequired[str]
     """A free-text description."""
-    schedule: str
+    schedule: NotRequired[str]
     """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
-    or @manually. Separate multiple cron expressions with semicolons.
+    or @manually. Separate multiple cron expressions with semicolons. A job with
+    `dependencies` can omit it, and then has the fire times of its upstream.
     """
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -4962,6 +4989,11 @@ class JobDocumentPatch(TypedDict):
     namespace: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    follows_upstream: NotRequired[bool | None]
+    latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"] | None]
@@ -5050,6 +5082,16 @@ class JobOptions(TypedDict):
     """The namespace that the job belongs to."""
     description: NotRequired[str]
     """A free-text description."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -5626,8 +5668,8 @@ class LeftOutWork(TypedDict):
     """The job as namespace/name; empty if it was deleted."""
     scheduled_time: str
     date: str
-    """The date of `scheduled_time` in the job's time zone, which expressions read as
-    `run.date`.
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time`
+    in its time zone. Commands get it as `CHRONOS_DATE`.
     """
     timezone: str
     code: Literal["open", "blocked", "needs_force", "cannot_run"]
@@ -5647,9 +5689,17 @@ class ListedJob(TypedDict):
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
-    or @manually. Separate multiple cron expressions with semicolons.
+    """The job's schedule, or that of its upstream."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
     """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -8343,6 +8393,8 @@ class RepairDetail(TypedDict):
     started_at: str | None
     ended_at: str | None
     items: list[RepairItem]
+    takes_turns: bool
+    """Whether each chain finishes one day before it starts the next."""
     left_out: list[LeftOutWork]
     """Like `plan`, it is only filled in the response to a start or a preview."""
     plan: str
@@ -8358,16 +8410,18 @@ class RepairItem(TypedDict):
     """The job as namespace/name; empty if it was deleted."""
     scheduled_time: str
     date: str
-    """The date of `scheduled_time` in the job's time zone, which expressions read as
-    `run.date`.
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time`
+    in its time zone. Commands get it as `CHRONOS_DATE`.
     """
     timezone: str
-    action: Literal["run", "rerun", "resume", "run_again", "mark_done"]
+    action: Literal["run", "rerun", "resume", "run_again", "mark_done", "mark_wrong"]
     state: Literal["waiting", "running", "succeeded", "failed", "blocked", "cancelled"]
     execution_id: str
     reason: str
     inputs: dict[str, Any]
     """For the first 200 items of a preview, the inputs that the run will get."""
+    may_ignore_date: bool
+    """In a preview, set for an earlier day of a job that shows no sign of using its date."""
 
 
 class RepairList(TypedDict):
@@ -8387,7 +8441,7 @@ class RepairRequest(TypedDict):
     namespace: NotRequired[str]
     """Limits the tags. Alone, it selects all of its jobs."""
     since: NotRequired[str]
-    """A duration before now, a time, or a date in each job's time zone."""
+    """A duration before now, a time, or the `date` of the first work."""
     until: NotRequired[str]
     """The exclusive end, in the same forms. Default: now."""
     selection: NotRequired[list[WorkSelection]]
@@ -8395,19 +8449,32 @@ class RepairRequest(TypedDict):
     incidents: NotRequired[list[str]]
     """Instead, the work that these incidents cost."""
     which: NotRequired[Literal["outstanding", "incomplete", "all"]]
-    """`outstanding` is failed and missed work. `incomplete` adds the fire times that were
-    skipped or never scheduled, and `all` also runs successful ones again.
+    """`outstanding` is failed, missed and out-of-date work. `incomplete` adds the fire times
+    that were skipped or never scheduled, and `all` also runs successful ones again.
     """
     downstream: NotRequired[bool]
     """Includes the work that depends on this work."""
+    needs_work: NotRequired[bool]
+    """Refuses a `selection` without any work, and names a date that has some."""
+    exclude: NotRequired[list[str]]
+    """Jobs whose work is left as it is, by ID or name."""
+    from_steps: NotRequired[list[str]]
+    """Workflows repeat these steps and those after them, and reuse the others."""
     mark_done: NotRequired[bool]
     """Records the work as done instead of running it."""
+    mark_wrong: NotRequired[bool]
+    """Records successful work as wrong, which makes it and its dependents out of date."""
     force: NotRequired[bool]
     """Includes work that may already have had its effect."""
     parallel: NotRequired[int]
     """The most jobs that run at once."""
+    overlap: NotRequired[bool]
+    """Lets a job start its next day while its dependents still work on the previous one."""
+    newest_first: NotRequired[bool]
+    per_minute: NotRequired[int]
+    """The most runs that start in a minute. 0 means no limit."""
     note: NotRequired[str]
-    """Needed with `mark_done`."""
+    """Needed with `mark_done` and `mark_wrong`."""
     plan: NotRequired[str]
     """From a preview. The request is refused if it would now do other work."""
 
@@ -12122,8 +12189,8 @@ class Work(TypedDict):
     """The job as namespace/name; empty if it was deleted."""
     scheduled_time: str
     date: str
-    """The date of `scheduled_time` in the job's time zone, which expressions read as
-    `run.date`.
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time`
+    in its time zone. Commands get it as `CHRONOS_DATE`.
     """
     timezone: str
     kind: Literal["fire_time", "request", "step"]
@@ -12136,6 +12203,8 @@ class Work(TypedDict):
     execution_id: str
     """The run that decided the outcome, or that is open."""
     is_repeated: bool
+    is_out_of_date: bool
+    """Whether the work succeeded, but was marked as wrong or built on a replaced result."""
     reason: str
     completed_at: str | None
 
@@ -12143,9 +12212,15 @@ class Work(TypedDict):
 class WorkCell(TypedDict):
     """A job's work on one day."""
 
-    state: Literal["failed", "missed", "open", "queued", "skipped", "repaired", "succeeded"] | None
+    state: (
+        Literal[
+            "failed", "missed", "out_of_date", "open", "queued", "skipped", "repaired", "succeeded"
+        ]
+        | None
+    )
     """The worst state; null without work. `queued` work waits for its turn in a repair, and
-    `repaired` work succeeded in a repeat or a backfill, or was marked as done.
+    `repaired` work succeeded in a repeat or a backfill, or was marked as done. `out_of_date`
+    work succeeded, but was marked as wrong or was built on a result that has been replaced.
     """
     counts: dict[str, int]
     """The number of pieces of work in each state, worst first."""
@@ -12188,7 +12263,7 @@ class WorkSelection(TypedDict):
 
     job: str
     at: str
-    """A date in the job's time zone, or the work's `scheduled_time`."""
+    """The work's `date`, or its `scheduled_time`."""
     through: NotRequired[str]
     """The last date or time, if the selection is longer."""
 
@@ -12272,9 +12347,17 @@ class Workflow(TypedDict):
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
-    or @manually. Separate multiple cron expressions with semicolons.
+    """The job's schedule, or that of its upstream."""
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
     """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -12453,6 +12536,16 @@ class WorkflowDocument(TypedDict):
     """Schedule of the workflow, in the same format as a job's. By default it only runs
     manually.
     """
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    """The period that a run works on, in the job's time zone. Each period gets one scheduled
+    run. `missed_run_policy` then defaults to execute_all, and `concurrency` to queue.
+    """
+    follows_upstream: NotRequired[bool]
+    """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    latest_only: NotRequired[bool]
+    """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
     """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
@@ -12600,6 +12693,11 @@ class WorkflowDocumentPatch(TypedDict):
     namespace: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
+    covers: NotRequired[
+        Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
+    ]
+    follows_upstream: NotRequired[bool | None]
+    latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"] | None]

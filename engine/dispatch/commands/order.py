@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 import msgspec
@@ -40,6 +40,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `captures_output`, standard output is also returned separately, for later workflow steps.
     With `tolerates_gaps`, it is only searched, so the command is not repeated if a part is lost.
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
+    `dates` has the variables for the run's date and period.
     """
 
     execution_id: ExecutionId
@@ -60,6 +61,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     needs_slot: bool = True
     stores_log: bool = True
     tolerates_gaps: bool = False
+    dates: dict[str, str] = {}
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -97,6 +99,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
             "CHRONOS_JOB": f"{self.namespace}/{self.name}",
             "CHRONOS_ATTEMPT": str(self.attempt),
             "CHRONOS_SCHEDULED_TIME": rfc3339(self.scheduled_us) or "",
+            **self.dates,
             "TRACEPARENT": traceparent(self.execution_id, self.attempt, self.is_sampled, self.root),
         }
 
@@ -213,4 +216,14 @@ def order_of(request: Request) -> Order:
         merges_streams=not (spec.separate_streams or execution.captures_output),
         stores_log=spec.stores_log,
         tolerates_gaps=request.discards_output and not reads_body(spec),
+        dates=_date_variables(request, options.get("env") or {}),
     )
+
+
+def _date_variables(request: Request, own: Mapping[str, str]) -> dict[str, str]:
+    """Return `CHRONOS_DATE` and the period's variables, except for those that a job sets itself."""
+    variables = {
+        f"CHRONOS_{name.upper().replace('-', '_')}": value
+        for name, value in request.date_values().items()
+    }
+    return {name: value for name, value in variables.items() if name not in own}

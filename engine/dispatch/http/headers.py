@@ -37,6 +37,9 @@ def identity_header_lines(request: Request) -> str:
     execution = request.execution
     execution_id, job_id, attempt = execution.id, execution.job_id, execution.attempt
     context = traceparent(execution_id, attempt, request.is_sampled, execution.root)
+    lines = request.lines
+    if request.job.spec.covers or execution.context:  # a plain fire time needs no more checks
+        lines += "".join(f"\r\n{name}: {value}" for name, value in _period_headers(request).items())
     return (
         f"Idempotency-Key: {execution_id}\r\n"
         f"X-Chronos-Job: {job_id}\r\n"
@@ -45,7 +48,7 @@ def identity_header_lines(request: Request) -> str:
         f"X-Chronos-Execution-ID: {execution_id}\r\n"
         f"X-Chronos-Attempt: {attempt}\r\n"
         f"X-Chronos-Scheduled-Time: {_format_time(execution.scheduled_us)}\r\n"
-        f"traceparent: {context}{request.lines}"
+        f"traceparent: {context}{lines}"
     )
 
 
@@ -55,13 +58,13 @@ def identity_headers(request: Request) -> dict[str, str]:
     run, job, attempt = execution.id, execution.job_id, execution.attempt
     scheduled_time = _format_time(execution.scheduled_us)
     trace = traceparent(run, attempt, request.is_sampled, execution.root)
-    return dict(
-        zip(
-            _IDENTITY_HEADERS,
-            (run, job, job, run, run, str(attempt), str(scheduled_time), trace),
-            strict=True,
-        )
-    )
+    values = run, job, job, run, run, str(attempt), str(scheduled_time), trace
+    return dict(zip(_IDENTITY_HEADERS, values, strict=True)) | _period_headers(request)
+
+
+def _period_headers(request: Request) -> dict[str, str]:
+    values = request.date_values() if request.covers_period else {}
+    return {f"X-Chronos-{name}": value for name, value in values.items()}
 
 
 def with_content_type(headers: Mapping[str, str]) -> tuple[str, dict[str, str]]:

@@ -7,11 +7,12 @@ journal table stores the rest.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime
 from typing import Any, Final, NamedTuple
 
 import orjson
 
-from engine.core.clock import rfc3339
+from engine.core.clock import from_datetime, rfc3339
 from engine.core.ids import Instant
 from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
@@ -219,11 +220,22 @@ def entry_before(history: Readable, at_us: Instant) -> int:
 
 
 def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent | None:
-    """Add a job's name and namespace to its event, or return None if the job was deleted."""
+    """Add a job's name and namespace to its event, or return None if the job was deleted.
+
+    The event of a run gets the date of its work.
+    """
     if not entry.job_id:
-        return entry
+        return _with_date(entry, find_job)
     job = find_job(entry.job_id)
     return _with_name(entry, job.name, job.namespace) if job else None
+
+
+def _with_date(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent:
+    data = entry.event.get("data") or {}
+    if "scheduled_time" not in data or (job := find_job(data.get("job_id", ""))) is None:
+        return entry
+    day = job.dates.date_of(from_datetime(datetime.fromisoformat(data["scheduled_time"])))
+    return entry._replace(event=entry.event | {"data": data | {"date": str(day)}})
 
 
 def named_events_after(

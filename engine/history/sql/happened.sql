@@ -5,7 +5,7 @@ WITH ended AS (
     SELECT * FROM executions
     WHERE raft_index >= $entry AND raft_index <= $upto
         AND (raft_index > $entry OR raft_pos > $position) AND NOT starts_with(node_id, 'import:')
-        AND node_id <> 'restore:backup'
+        AND node_id <> 'restore:backup' AND reason_code IS DISTINCT FROM 'marked_wrong'
 ),
 chains AS (
     SELECT execution_id, max((event -> 'data' ->> 'chain')::INTEGER) AS chain

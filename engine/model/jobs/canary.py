@@ -6,6 +6,7 @@ from typing import Final
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
+from engine.timing.periods import PastZone
 
 CANARY_FIELDS: Final = frozenset(
     {
@@ -85,6 +86,7 @@ class Handover(Value, frozen=True, kw_only=True):
     Attributes:
         pinned: after a change of calendar, the new `Job.pinned`.
         missed: the fire times that this change moves into the past, with their original times.
+        past_zones: after a change of time zone, the new `Job.past_zones`.
     """
 
     pending_us: Instant | None
@@ -92,6 +94,7 @@ class Handover(Value, frozen=True, kw_only=True):
     past: tuple[ScheduleSpan, ...]
     pinned: Pins | None = None
     missed: tuple[tuple[Instant, Instant], ...] = ()
+    past_zones: tuple[PastZone, ...] = ()
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):

@@ -9,7 +9,9 @@ from msgspec import structs
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.explicit_fields import as_written, is_explicit
+from engine.model.jobs.following import COPIED_FIELDS
 from engine.model.jobs.job import Document, Job, unsaved_job
+from engine.model.jobs.short_form import PERIOD_DEFAULTS
 
 
 def compact_document(job: Job, defaults: Defaults) -> Document:
@@ -17,7 +19,7 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
     full = {name: value for name, value in job_document(job).items() if name not in READ_ONLY}
     with suppress(InvalidDocument):
         required = {"name": job.name, "schedule": job.spec.schedule, **_target(job, full, defaults)}
-        options = _differences(full, _usual(required, defaults))
+        options = _differences(full, _usual(required, defaults, job))
         # A stated policy retries more responses, and replaces the one of a CronJob.
         is_policy_special = job.spec.calls_a_url or job.spec.protocol == "kubernetes"
         if is_policy_special and is_explicit(job.spec, "retry_policy"):
@@ -31,25 +33,30 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
             for name, value in options.items()
             if name not in (*required, "webhook", "dispatch")
         }
+        if job.spec.follows_upstream:
+            derived = (*COPIED_FIELDS, "follows_upstream")
+            compact = {name: value for name, value in compact.items() if name not in derived}
         spec, _ = parse_job({"namespace": "default"} | compact, job, defaults)
         if spec == structs.replace(job.spec, written=()):
             return compact
     return full
 
 
-def _usual(document: Document, defaults: Defaults) -> Document:
+def _usual(document: Document, defaults: Defaults, job: Job) -> Document:
     """Return the fields of a job that has the form of this document, and sets nothing else."""
     target: Document = {name: "http://any" for name in ("command", "url") if name in document}
     target = target or {"webhook": {"url": "http://any"}}
     if document.get("dispatch", {}).get("type") == "workflow":
         target |= {"timeout": "24h", "retry_policy": {"max_attempts": 1}}
+    if job.spec.covers or job.spec.follows_upstream:
+        target |= PERIOD_DEFAULTS
     spec, enabled = parse_job({"name": "any", "schedule": "@daily", **target}, None, defaults)
     return job_document(unsaved_job(spec, enabled=enabled))
 
 
 def _target(job: Job, full: Document, defaults: Defaults) -> Document:
     if job.spec.calls_a_url:
-        webhook = _differences(full["webhook"], _usual({}, defaults)["webhook"])
+        webhook = _differences(full["webhook"], _usual({}, defaults, job)["webhook"])
         return webhook if webhook == {"url": job.spec.webhook.url} else {"webhook": webhook}
     dispatch = as_written(job.spec, job.enabled)["dispatch"]
     if job.spec.is_workflow:  # otherwise the exported text would become its source

@@ -26,8 +26,10 @@ from engine.model.credentials.references import (
     secrets_in_webhook,
 )
 from engine.model.expressions.expression import expressions_in, is_path
+from engine.model.jobs.coverage import with_covers
 from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
+from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import (
     COMMAND_PROTOCOLS,
     HEARTBEAT,
@@ -47,7 +49,7 @@ from engine.model.jobs.job import (
     WindowStart,
 )
 from engine.model.jobs.region_config import read_region_config, region_config_document
-from engine.model.jobs.short_form import expanded
+from engine.model.jobs.short_form import expanded, lacks_own_schedule
 from engine.model.jobs.target_document import read_target, target_document
 from engine.model.jobs.upgrade_fields import with_upgrade_fields
 from engine.model.machine import Machine
@@ -59,7 +61,7 @@ from engine.timing.closures import ClosedRule
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.interval import shortest_interval
-from engine.timing.parse import Timing, is_reboot, schedule_of
+from engine.timing.parse import MANUALLY, Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
 
 NO_RETRIES = RetryPolicy(max_attempts=1)
@@ -125,7 +127,8 @@ def parse_job(
         reader.add_problem(
             "namespace", f"{shown(namespace)} is not a name", "letters, digits, . _ -"
         )
-    timed = _timing_spec(reader, stored.id if stored else "")
+    is_follower = lacks_own_schedule(document)
+    timed = _timing_spec(reader, stored.id if stored else "", is_follower=is_follower)
     webhook, report, target = read_target(reader, stored, defaults.report_kinds, namespace)
     guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
     calls = bool(webhook.url or webhook.connection)
@@ -173,7 +176,11 @@ def parse_job(
         as_cron=reader.flag("as_cron", False),
         mail_output=_mail_output(reader),
         keep_log=reader.flag("keep_log", False),
+        follows_upstream=reader.flag("follows_upstream", False) or is_follower,
+        latest_only=reader.flag("latest_only", False),
     )
+    if spec.follows_upstream:
+        spec = _as_follower(reader, spec, stored)
     spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
@@ -204,6 +211,20 @@ def parse_job(
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
     InvalidDocument.raise_if_any(problems)
     return spec, enabled
+
+
+def _as_follower(reader: Reader, spec: JobSpec, stored: Job | None) -> JobSpec:
+    """Return a follower with the fire times that it has so far. The write looks up its upstream."""
+    if not spec.depends_on:
+        reason = "is missing, and the job has no dependencies whose fire times it could share"
+        reader.add_problem("schedule", reason, 'such as "0 2 * * *", or add dependencies')
+    if spec.region_config:
+        reason = "is needed for a job with a region_config"
+        reader.add_problem("schedule", reason, "write the schedule of its upstream job")
+    if stored is None or not stored.spec.follows_upstream:
+        return spec
+    covers = spec.covers or stored.spec.covers
+    return structs.replace(with_timing_of(spec, stored.spec), covers=covers)
 
 
 def _check_defaulted(reader: Reader) -> None:
@@ -323,11 +344,15 @@ def _timing(reader: Reader) -> Timing:
     )
 
 
-def _timing_spec(reader: Reader, key: str) -> JobSpec:
+def _timing_spec(reader: Reader, key: str, *, is_follower: bool = False) -> JobSpec:
     timing, calendar = _timing(reader), _calendar(reader)
+    if is_follower and not timing.text:
+        timing = timing._replace(text=MANUALLY)
     if calendar and is_reboot(timing.text):
         reader.add_problem("calendar", "cannot be combined with @reboot", "remove the calendar")
-    return JobSpec(
+    on_closed = reader.choice("on_closed", ClosedRule, ClosedRule.SKIP)
+    schedule = _parse_schedule(timing, key, reader)
+    spec = JobSpec(
         name="-",
         schedule=timing.text,
         timezone=timing.timezone,
@@ -337,10 +362,11 @@ def _timing_spec(reader: Reader, key: str) -> JobSpec:
         ends_us=timing.ends_us,
         schedule_seed=timing.seed,
         calendar=calendar,
-        on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
-        window_us=_window(reader, _parse_schedule(timing, key, reader)),
+        on_closed=on_closed,
+        window_us=_window(reader, schedule),
         window_start=reader.choice("window_start", WindowStart, WindowStart.DRAWN),
     )
+    return with_covers(reader, spec, key, has_times=schedule is not None and not is_follower)
 
 
 def _parse_schedule(timing: Timing, key: str, reader: Reader) -> Schedule | None:
@@ -453,6 +479,9 @@ def job_document(
         "ends_at": rfc3339(spec.ends_us),
         "calendar": spec.calendar,
         "on_closed": str(spec.on_closed),
+        **({"covers": str(spec.covers)} if spec.covers else {}),
+        **({"follows_upstream": True} if spec.follows_upstream else {}),
+        **({"latest_only": True} if spec.latest_only else {}),
         **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
         "retry_policy": retry_policy_document(spec.retry_policy),
         "timeout": format_duration(spec.timeout_us),

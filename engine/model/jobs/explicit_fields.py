@@ -59,6 +59,8 @@ FIELDS: Final = (
     _field("ends_at", "ends_us"),
     _field("calendar"),
     _field("on_closed"),
+    _field("covers"),
+    _field("latest_only"),
     _field("webhook.method"),
     _field("webhook.headers"),
     _field("webhook.body"),
@@ -222,6 +224,8 @@ def as_written(spec: JobSpec, enabled: bool) -> Document:
     """
     full_document = job_document(unsaved_job(spec, enabled=enabled))
     document = {name: full_document[name] for name in ALWAYS_SHOWN_FIELDS}
+    if spec.follows_upstream:
+        document["follows_upstream"] = True
     for field, value in zip(FIELDS, _values(spec), strict=True):
         if not _was_explicit(spec, field, value):
             continue

@@ -21,6 +21,7 @@ from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.parse import MANUALLY, Timing, schedule_of
+from engine.timing.periods import Covers, Dates, PastZone
 from engine.timing.schedule import Schedule
 from engine.timing.windows import jittered_start
 from engine.timing.zones import find_zone
@@ -260,6 +261,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
         separate_streams: whether a shell command's log tells standard error from standard output,
             which loses their exact order.
         keep_log: whether a command with `output: 0` has a log nevertheless.
+        covers: the period that a run works on, relative to its fire time.
+        follows_upstream: whether the fire times are a copy of an upstream job's; see `following`.
+        latest_only: whether a repair runs only the job's latest fire time.
         compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
@@ -309,6 +313,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
     repeatable: bool = False
     separate_streams: bool = False
     keep_log: bool = False
+    covers: Covers | None = None
+    follows_upstream: bool = False
+    latest_only: bool = False
     compatibility: tuple[Behavior, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
 
@@ -382,7 +389,8 @@ class JobSpec(Value, frozen=True, kw_only=True):
     @property
     def accepts_stand_ins(self) -> bool:
         """Whether a manual run can take the place of upstream work without doing that very work."""
-        return not (self.reads_upstream or (self.dependencies and self.dependencies.options))
+        has_options = self.dependencies and self.dependencies.options
+        return not (self.reads_upstream or has_options or self.covers)
 
     @property
     def reads_upstream(self) -> bool:
@@ -541,6 +549,17 @@ class Job(Value, frozen=True, kw_only=True):
     """Marks the former version with which open runs finish after the job has moved."""
     secret_holders: tuple[SecretHolder, ...] | None = None
     """The users who entered the secrets of the job's template, or None if that is unknown."""
+    past_zones: tuple[PastZone, ...] = ()
+    """With `covers`, the job's earlier time zones, so that past work keeps its date."""
+    stopped_before_us: Instant = 0
+    """With `covers`, the first fire time that did not happen because the job was disabled."""
+    derived_versions: int = 0
+    """How many of the latest versions only follow from edits of upstream jobs."""
+
+    @property
+    def dates(self) -> Dates:
+        """The mapping between the job's fire times and the dates of their work."""
+        return Dates(self.spec.covers, self.spec.timezone, self.past_zones)
 
     @property
     def max_wait_us(self) -> int | None:

@@ -18,11 +18,14 @@ from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord, latest_index, unscheduled_work
+from engine.timing.schedule import Span
 
 LISTED_DEPENDENCIES_MAX: Final = 3
 """Maximum number of dependencies that a description lists by name."""
 NESTED_REASON_MAX: Final = 100
 """A longer reason is not quoted, so that reasons do not grow along a chain."""
+RANGES_MAX: Final = 400
+"""More than the records of a timeline in the state. Those from the history have no ranges."""
 _PHRASES: Final = {
     Status.FAILED: "failed",
     Status.CANCELLED: "was cancelled",
@@ -81,6 +84,18 @@ def required_work(
     since_us = previous_time(own, at) or job.created_at
     first, last = (max(0, latest_index(timeline, time)) for time in (since_us, at))
     return [*(work for work in timeline[first:last] if work.last_us > since_us), latest]
+
+
+def work_in_period(
+    job_id: str, timeline: Sequence[WorkRecord], times: Span, at: Instant
+) -> list[WorkRecord]:
+    """Return the work in a range of an upstream's fire times, for a dependent's fire time `at`."""
+    start_us, end_us = times
+    first, last = latest_index(timeline, start_us - 1), latest_index(timeline, end_us - 1)
+    # A range that begins earlier can reach into the period.
+    ranges = [work for work in timeline[: min(first + 1, RANGES_MAX)] if work.last_us >= start_us]
+    works = [*ranges, *timeline[first + 1 : last + 1]]
+    return works or [unscheduled_work(job_id, 0, at + 1, "it has no run for this period")]
 
 
 def _required_start(

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
 
 SHORT_FIELDS: Final = frozenset({"command", "url", "host"})
@@ -18,6 +19,20 @@ CRON_DEFAULTS: Final[dict[str, Any]] = {
     "as_cron": True,
 }
 """As under cron, runs may overlap, and failed, missed or interrupted runs are not repeated."""
+PERIOD_DEFAULTS: Final[dict[str, Any]] = {
+    "concurrency": "queue",
+    "missed_run_policy": "execute_all",
+}
+"""With `covers` or without a schedule, every fire time gets its run, one after the other."""
+
+
+def lacks_own_schedule(document: Mapping[str, Any]) -> bool:
+    """Return whether a job document takes its fire times from the jobs that it depends on."""
+    if not isinstance(document, Mapping):
+        return False
+    if document.get("schedule") in (None, ""):
+        return any(document.get(name) for name in (FIELD, *DEPENDENCY_ALIASES))
+    return document.get("follows_upstream") is True
 
 
 def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[str, Any]:
@@ -29,7 +44,12 @@ def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[st
     Raises:
         InvalidDocument: it has two targets, or a host without a command.
     """
-    if not isinstance(document, Mapping) or SHORT_FIELDS.isdisjoint(document):
+    if not isinstance(document, Mapping):
+        return document
+    if document.get("covers") or lacks_own_schedule(document):
+        unset = {name: value for name, value in PERIOD_DEFAULTS.items() if not document.get(name)}
+        document = {**document, **unset}
+    if SHORT_FIELDS.isdisjoint(document):
         return document
     given = {name: value for name, value in document.items() if value is not None}
     if "host" in given and "command" not in given:
@@ -44,12 +64,19 @@ def expanded(document: Mapping[str, Any], *, enabled: bool = True) -> Mapping[st
 
 
 def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a merge patch of a job in its full form. Writing a guarantee ends `repeatable`.
+    """Return a merge patch of a job in its full form, with what its fields imply.
 
     >>> expanded_patch({"guarantee": "at_most_once"})
     {'repeatable': None, 'guarantee': 'at_most_once'}
     """
-    return ({"repeatable": None} if "guarantee" in patch else {}) | with_full_target(patch)
+    implied: dict[str, Any] = {}
+    if "guarantee" in patch:
+        implied["repeatable"] = None
+    if patch.get("schedule"):
+        implied["follows_upstream"] = None
+    if patch.get("covers") or ("schedule" in patch and not patch["schedule"]):
+        implied |= PERIOD_DEFAULTS
+    return implied | with_full_target(patch)
 
 
 def with_full_target(document: Mapping[str, Any]) -> dict[str, Any]:

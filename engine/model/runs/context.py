@@ -15,6 +15,8 @@ from msgspec import field, json, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
+from engine.timing.periods import Covers
+from engine.timing.schedule import Span
 
 
 class Trigger(StrEnum):
@@ -49,6 +51,8 @@ class RunContext(Value, frozen=True, kw_only=True):
         original_us: the fire time before a calendar or a trial moved it; 0 if none did.
         previous_us: the job's fire time before that one; 0 if it has none or does not use it.
         timezone: the time zone of the fire time's date. A step has that of its workflow.
+        covers: for a step, the period that its workflow covers.
+        needs: for each upstream job that works on parts of this period, the range of those times.
         work: identifies the work. Runs with the same key have one outcome.
         initiator: the user or API key that started the first run; empty for a schedule.
         inputs: the input values, sensitive ones encrypted. Preparation adds the defaults.
@@ -72,6 +76,8 @@ class RunContext(Value, frozen=True, kw_only=True):
     original_us: Instant = 0
     previous_us: Instant = 0
     timezone: str = ""
+    covers: Covers | None = None
+    needs: dict[JobId, Span] = field(default_factory=dict)
     work: str = ""
     initiator: str = ""
     inputs: dict[str, Any] = field(default_factory=dict)

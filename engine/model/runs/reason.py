@@ -33,6 +33,7 @@ class Reason(StrEnum):
     SUSPENDED = "suspended"
     USER = "user"
     MARKED_DONE = "marked_done"
+    MARKED_WRONG = "marked_wrong"
     UNREPORTED = "unreported"
     CANCELLED = "cancelled"
     SUPERSEDED = "superseded"

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
 from engine.model.runs.context import RunContext
@@ -19,6 +21,12 @@ class Action(StrEnum):
     RESUME = "resume"
     RUN_AGAIN = "run_again"
     MARK_DONE = "mark_done"
+    MARK_WRONG = "mark_wrong"
+
+    @property
+    def is_mark(self) -> bool:
+        """Whether the action only records something about the work, and runs nothing."""
+        return self in (Action.MARK_DONE, Action.MARK_WRONG)
 
 
 class ItemState(StrEnum):
@@ -37,6 +45,9 @@ class RepairItem(Value, frozen=True, kw_only=True):
 
     Attributes:
         position: its place in the order in which work starts.
+        chain: the same number for the items of all jobs that dependencies connect.
+        turn: the item starts once the items of its chain with a lower turn have ended. With 0, it
+            waits only for what it needs.
         context: the context of the new run. It is dropped once that exists, like `checkpoint`.
         repeats: the earlier run or skip, if the new run repeats one.
         needs: the keys of the work that it depends on, by the `namespace/name` of its job.
@@ -49,6 +60,8 @@ class RepairItem(Value, frozen=True, kw_only=True):
     job_id: JobId
     fire_us: Instant
     position: int = 0
+    chain: int = 0
+    turn: int = 0
     action: Action
     context: RunContext | None = None
     checkpoint: Checkpoint | None = None
@@ -61,14 +74,22 @@ class RepairItem(Value, frozen=True, kw_only=True):
     reason: str = ""
 
 
+class Pace(Value, frozen=True, kw_only=True):
+    """The least time between two starts of a repair, and the earliest time for the next."""
+
+    interval_us: int
+    next_us: Instant = 0
+
+
 @dataclass(slots=True, kw_only=True)
 class Repair:
-    """A repair and its progress. Each job does one piece of work at a time, oldest first.
+    """A repair and its progress. Each job does one piece of work at a time, in order.
 
     Attributes:
         items: by the key of their work, in order.
         planned_index: the log entry up to which the plan knew all outcomes.
         parallel: the most runs that are open at once.
+        pace: set if the repair has a rate.
         queues: for each job, the keys of its unfinished items.
     """
 
@@ -79,6 +100,7 @@ class Repair:
     parallel: int
     note: str = ""
     by: str = ""
+    pace: Pace | UnsetType = UNSET
     queues: dict[JobId, list[str]] = field(default_factory=dict)
     is_cancelled: bool = False
     started_us: Instant = 0

@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 from msgspec import UNSET, UnsetType, structs
 
+from engine.core.clock import FOREVER_US
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.model.jobs.compatibility import Behavior
@@ -29,6 +30,7 @@ from engine.model.targets.workflow import (
     WorkflowSteps,
     expressions_of,
 )
+from engine.timing.periods import PastZone
 
 GRAPH_CACHE_SIZE: Final = 1_000
 _STRING: Final = re.compile(r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""")
@@ -294,6 +296,7 @@ def step_job(workflow: Job, node: str) -> Job | None:
         spec,
         separate_streams=workflow.spec.separate_streams,
         keep_log=workflow.spec.keep_log,
+        covers=workflow.spec.covers,
         compatibility=tuple(filter(workflow.keeps, Behavior)),
     )
     return Job(
@@ -306,4 +309,6 @@ def step_job(workflow: Job, node: str) -> Job | None:
         updated_at=workflow.updated_at,
         updated_by=workflow.updated_by,
         upgraded_version=workflow.upgraded_version,
+        # A step has no time zone of its own, so its dates are always those of the workflow.
+        past_zones=(*workflow.past_zones, PastZone(FOREVER_US, workflow.spec.timezone)),
     )

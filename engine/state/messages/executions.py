@@ -30,6 +30,7 @@ from engine.state.event_documents import (
     summary,
 )
 from engine.state.messages import Command, Event
+from engine.timing.schedule import Span
 
 USER_CANCELLATION: Final = "cancelled on request"
 
@@ -186,6 +187,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
     `skips` are applied first, then `fires`, then `begins`. `in_line` are fire times that wait while
     their job has an open run, instead of being skipped. `restrictions` apply to `begins`.
     `moved` has the original times of those fire times that a calendar or a trial has moved.
+    `needs` has the `RunContext.needs` of those whose job has `covers` and dependencies.
     """
 
     IS_AUTOMATIC = True
@@ -198,6 +200,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
     in_line: tuple[Fire, ...] = ()
     restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
     moved: dict[JobId, dict[Instant, Instant]] = field(default_factory=dict)
+    needs: dict[JobId, dict[Instant, dict[JobId, Span]]] = field(default_factory=dict)
 
 
 class PreparedRun(Value, frozen=True, kw_only=True):

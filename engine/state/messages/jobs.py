@@ -125,6 +125,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         ping_key: if set, replaces the job's ping key.
         handover: if set, the edit moves fire times, and this takes the place of `next_us`.
         secret_holders: if set, replaces those of the job, even if nothing else changes.
+        followers: the edits of the jobs that take their fire times from this one.
     """
 
     ABOUT = "id"
@@ -146,18 +147,17 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     review: Review | None = None
     handover: Handover | None = None
     secret_holders: tuple[SecretHolder, ...] | None = None
+    followers: tuple[UpdateJob, ...] = ()
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
-        if self.secret_holders is not None:
-            return SECRET_HOLDERS
-        if self.handover and self.handover.pinned is not None:
-            return 6, "handovers to a calendar"
-        if self.canary and self.canary.claim:
-            return 6, "trials of a claim"
-        if self.handover or (self.canary and self.canary.trial):
-            return 5, "trials of another time"
         level = _level_of_write(self, is_shared=bool(self.generation))
+        if self.handover and self.handover.pinned is not None:
+            return max(level, (6, "handovers to a calendar"))
+        if self.canary and self.canary.claim:
+            return max(level, (6, "trials of a claim"))
+        if self.handover or (self.canary and self.canary.trial):
+            return max(level, (5, "trials of another time"))
         return max(level, (3, "canaries")) if self.canary else level
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:

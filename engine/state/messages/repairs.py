@@ -20,6 +20,15 @@ class StartRepair(Command, frozen=True, kw_only=True):
     repair: Repair
     known: tuple[WorkRecord, ...] = ()
 
+    def required_level(self) -> tuple[int, str]:
+        """Return the log format level that the repair's options need."""
+        items = self.repair.items.values()
+        if any(item.action is Action.MARK_WRONG for item in items):
+            return 7, "marking work as wrong"
+        if self.repair.pace or any(item.turn for item in items):
+            return 7, "the rate and the turns of a repair"
+        return super().required_level()
+
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         return _permissions(self.repair, known)
 
@@ -74,9 +83,7 @@ def _permissions(repair: Repair, known: StateLookup) -> Iterator[Need]:
     """Yield the permission to rerun for each job, or to backfill if it gets new fire times."""
     needed = {
         (
-            "execution:replay"
-            if item.repeats or item.action is Action.MARK_DONE
-            else "backfill:create",
+            "execution:replay" if item.repeats or item.action.is_mark else "backfill:create",
             item.job_id,
         )
         for item in repair.items.values()

@@ -103,9 +103,11 @@ def _reject_stale_fire_times(
     return None
 
 
-def record_missed(state: State, job: Job, handover: Handover | None) -> Iterator[Event]:
-    """Record the fire times that a change of calendar has moved into the past."""
-    reason = "missed: a change of calendar moved the run to a time that had passed"
+def record_missed(
+    state: State, job: Job, handover: Handover | None, changed: str = "calendar"
+) -> Iterator[Event]:
+    """Record the fire times that a change of calendar or schedule has moved into the past."""
+    reason = f"missed: a change of {changed} moved the run to a time that had passed"
     for fire_us, original_us in handover.missed if handover else ():
         skip = Skip(job.id, job.generation, fire_us, fire_us, 1, state.next_us.get(job.id), reason)
         times = ((fire_us, original_us),)

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, execution_id
 from engine.model.jobs.job import Job
-from engine.model.runs.context import first_context
+from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     Execution,
@@ -107,7 +107,11 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
             )
             claim: Event = AttemptBegun(execution=running, claimed=True, next_us=fire.next_us)
         else:
-            claim = yield from _claim(state, job, fire, identity, original_us, context)
+            needs = command.needs.get(job.id, {}).get(fire.fire_us, {})
+            run_context = first_context(
+                _SCHEDULE, job.id, identity, fire.fire_us, original_us=original_us, needs=needs
+            )
+            claim = yield from _claim(state, job, fire, identity, run_context, context)
         yield claim
         if type(claim) is AttemptBegun:
             begun.append(identity)
@@ -127,19 +131,19 @@ def _claim(
     job: Job,
     fire: Fire,
     identity: ExecutionId,
-    original_us: Instant,
+    run_context: RunContext,
     context: Context,
 ) -> Generator[Event, None, Event]:
     """Cancel the runs that a fire time replaces, and return the event that decides it."""
     fire_us, start_us = fire.fire_us, job.planned_start(fire.fire_us)
     drawn_us = 0 if start_us == fire_us else start_us
-    run_context = first_context(_SCHEDULE, job.id, identity, fire_us, original_us=original_us)
+    original_us = run_context.original_us
     run = new_run(
         state,
         job,
         identity,
         run_context,
-        stores_context=bool(original_us),
+        stores_context=bool(original_us or run_context.needs),
         due_us=drawn_us,
         planned_us=drawn_us,
     )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from msgspec import structs
 
 from engine.core.ids import Instant, JobId
@@ -11,7 +13,7 @@ from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import ScopeKind
 from engine.model.runs.reason import Reason
-from engine.state.messages import Accepted, Rejected
+from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
     ApproveJob,
@@ -209,7 +211,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     job = state.jobs.get(command.id)
     if job is None:
         return job_not_found(command.id)
-    if command.if_version is not None and command.if_version != job.version:
+    written_versions = range(job.version - job.derived_versions, job.version + 1)
+    if command.if_version is not None and command.if_version not in written_versions:
         message = f"the job is at version {job.version}, not {command.if_version}"
         return Rejected(
             code="CONFLICT",
@@ -241,59 +244,24 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         if holders != job.secret_holders:
             yield SecretHoldersChanged(job=structs.replace(job, secret_holders=holders))
         return Accepted(value=job.version)
-    if refusal := _reject_canary_conflict(state, job, command):
+    refusal = _reject_canary_conflict(state, job, command)
+    refusal = refusal or _reject_stale_fire_times(state, job, command, context)
+    if refusal := refusal or _reject_stale_followers(state, command, context):
         return refusal
-    # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
-    keeps = same and job.enabled and command.enabled
-    past, next_us = job.past if job.spec.has_same_schedule(command.spec) else (), command.next_us
-    if handover := command.handover:
-        if refusal := reject_stale_move(state, job, handover):
-            return refusal
-        past, next_us = handover.past, handover.next_us
-    elif command.is_exact and not keeps:
-        refusal = reject_undecided_fire(state, job, command.superseded, context.at)
-        refusal = (
-            refusal
-            or (command.enabled and reject_past_next_fire(command.next_us, context.at))
-            or None
-        )
-        if refusal:
-            return refusal
     changed = structs.replace(
-        job,
-        spec=command.spec,
-        enabled=command.enabled,
-        version=job.version + 1,
+        _next_version(state, job, command, context),
         generation=generation,
-        updated_at=context.at,
-        updated_by=context.actor,
         ping_key=ping_key,
         approved_by=job.approved_by if job.spec == command.spec else "",
-        past=past,
-        pinned=_pins_after(job, command),
         secret_holders=holders,
+        derived_versions=0,
     )
     changed = with_review(with_mark_after_edit(changed, job), review, context.actor)
-    if not keeps:
-        yield from supersede(state, command.superseded)
-    if job.enabled and not command.enabled:
-        yield from cancel_pending_scheduled_runs(state, job, context)
-    next_us = state.next_us.get(job.id) if keeps else next_us
-    next_us = next_us if command.enabled else None
-    is_kept = command.canary is not None or (
-        context.rules.records_attempt_versions and is_version_in_use(state, job)
-    )
-    former = job if is_kept else None
-    leaves_runs = job.namespace != changed.namespace and job.id in state.open_by_job
-    if leaves_runs and context.rules.keeps_runs_in_namespace:
-        former = structs.replace(job, is_last_in_namespace=True)
+    yield from _end_fire_times(state, job, command, context)
     is_renamed = context.rules.follows_references and _is_renamed(job, changed)
     if is_renamed:
         yield from note_lost_target(state, job)
-    yield JobUpdated(
-        job=changed, next_us=next_us, comment=command.comment, former=former, before=job
-    )
-    yield from record_missed(state, changed, handover)
+    yield from _save_version(state, job, changed, command, context)
     yield from own_job(state, changed, job, context)
     if is_renamed:
         yield from follow_job(state, job, changed, context)
@@ -302,10 +270,118 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
             base=job.version, version=changed.version, rule=command.canary, begun_us=(context.at,)
         )
         yield CanaryBegan(job=changed, canary=canary)
-    if not same:
+    yield from _cancel_outdated_backfills(state, job, changed, context)
+    for edit in command.followers:
+        yield from _update_follower(state, edit, context)
+    return Accepted(value=changed.version)
+
+
+def _update_follower(state: State, edit: UpdateJob, context: Context) -> Iterator[Event]:
+    """Save a follower's new fire times. It keeps its owner and its approval."""
+    job = state.jobs[edit.id]
+    changed = structs.replace(
+        _next_version(state, job, edit, context),
+        generation=job.generation + (not job.spec.has_same_fire_times(edit.spec)),
+        derived_versions=job.derived_versions + 1,
+    )
+    yield from _end_fire_times(state, job, edit, context)
+    yield from _save_version(state, job, changed, edit, context)
+    yield from _cancel_outdated_backfills(state, job, changed, context)
+
+
+def _keeps_position(job: Job, command: UpdateJob) -> bool:
+    """Return whether an edit leaves the schedule alone, so that due fire times stay due."""
+    return job.spec.has_same_fire_times(command.spec) and job.enabled and command.enabled
+
+
+def _reject_stale_fire_times(
+    state: State, job: Job, command: UpdateJob, context: Context
+) -> Rejected | None:
+    """Return a rejection if fire times were decided, or became due, since an edit was planned."""
+    if command.handover:
+        return reject_stale_move(state, job, command.handover)
+    if not command.is_exact or _keeps_position(job, command):
+        return None
+    if refusal := reject_undecided_fire(state, job, command.superseded, context.at):
+        return refusal
+    return reject_past_next_fire(command.next_us, context.at) if command.enabled else None
+
+
+def _reject_stale_followers(state: State, command: UpdateJob, context: Context) -> Rejected | None:
+    for edit in command.followers:
+        job = state.jobs.get(edit.id)
+        if job is None or (job.version, job.enabled) != (edit.if_version, edit.enabled):
+            message = "a job that follows it was edited meanwhile"
+            return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
+        refusal = _reject_canary_conflict(state, job, edit)
+        refusal = refusal or _reject_stale_calendar(state, edit.spec.calendar, edit.by_calendar)
+        if refusal := refusal or _reject_stale_fire_times(state, job, edit, context):
+            return refusal
+    return None
+
+
+def _next_version(state: State, job: Job, command: UpdateJob, context: Context) -> Job:
+    handover = command.handover
+    past = job.past if job.spec.has_same_schedule(command.spec) else ()
+    return structs.replace(
+        job if command.enabled else _disabled(state, job),
+        spec=command.spec,
+        enabled=command.enabled,
+        version=job.version + 1,
+        updated_at=context.at,
+        updated_by=context.actor,
+        past=handover.past if handover else past,
+        pinned=_pins_after(job, command),
+        past_zones=(handover and handover.past_zones) or job.past_zones,
+    )
+
+
+def _disabled(state: State, job: Job) -> Job:
+    """Return a job as disabled. With `covers`, it remembers up to where its periods are decided."""
+    if job.spec.covers and job.id in state.next_us:
+        job = structs.replace(job, stopped_before_us=state.next_us[job.id])
+    return structs.replace(job, enabled=False)
+
+
+def _end_fire_times(
+    state: State, job: Job, command: UpdateJob, context: Context
+) -> Iterator[Event]:
+    if not _keeps_position(job, command):
+        yield from supersede(state, command.superseded)
+    if job.enabled and not command.enabled:
+        yield from cancel_pending_scheduled_runs(state, job, context)
+
+
+def _save_version(
+    state: State, job: Job, changed: Job, command: UpdateJob, context: Context
+) -> Iterator[Event]:
+    next_us = command.handover.next_us if command.handover else command.next_us
+    if _keeps_position(job, command):
+        next_us = state.next_us.get(job.id)
+    is_kept = command.canary is not None or (
+        context.rules.records_attempt_versions and is_version_in_use(state, job)
+    )
+    former = job if is_kept else None
+    leaves_runs = job.namespace != changed.namespace and job.id in state.open_by_job
+    if leaves_runs and context.rules.keeps_runs_in_namespace:
+        former = structs.replace(job, is_last_in_namespace=True)
+    yield JobUpdated(
+        job=changed,
+        next_us=next_us if command.enabled else None,
+        comment=command.comment,
+        former=former,
+        before=job,
+    )
+    cause = "calendar" if job.spec.timing == changed.spec.timing else "schedule"
+    yield from record_missed(state, changed, command.handover, cause)
+
+
+def _cancel_outdated_backfills(
+    state: State, job: Job, changed: Job, context: Context
+) -> Iterator[Event]:
+    if not job.spec.has_same_fire_times(changed.spec):
         for backfill in running_backfills(state, job.id):
             yield backfill_cancellation(backfill, "the schedule was edited", context.at)
-    return Accepted(value=changed.version)
 
 
 def _pins_after(job: Job, command: UpdateJob) -> Pins:
@@ -448,7 +524,7 @@ def disable(state: State, command: DisableJob, context: Context) -> Decision:
     if job.enabled:
         yield from supersede(state, command.superseded)
         yield from cancel_pending_scheduled_runs(state, job, context)
-        yield JobSwitched(job=structs.replace(job, enabled=False), next_us=None)
+        yield JobSwitched(job=_disabled(state, job), next_us=None)
     return Accepted(value=job.version)
 
 

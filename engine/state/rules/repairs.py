@@ -117,7 +117,7 @@ def _start_item(state: State, repair: Repair, item: RepairItem) -> Iterator[Even
         context,
         replay_of=item.repeats,
         repair=repair.id,
-        repeats_success=item.action is Action.RUN_AGAIN or UNSET,
+        repeats_success=item.action in (Action.RUN_AGAIN, Action.MARK_WRONG) or UNSET,
     )
     yield RepairAdvanced(
         id=repair.id, item=structs.replace(item, run=run.id, state=ItemState.RUNNING)
@@ -129,6 +129,12 @@ def _start_item(state: State, repair: Repair, item: RepairItem) -> Iterator[Even
         return
     if item.action is Action.MARK_DONE:
         yield from mark_as_done(state, job, run, repair.note)
+        return
+    if item.action is Action.MARK_WRONG:
+        # The outcome stays a success. The reason is the flag that makes the work out of date.
+        reason = f"marked as wrong: {repair.note}"
+        yield ExecutionAdded(execution=run)
+        yield end_execution(job, run, Status.SUCCESS, reason, state.now, code=Reason.MARKED_WRONG)
         return
     if job.spec.is_workflow and (context.inputs or item.checkpoint):
         yield flow_prepared_event(state, job, run.id, context.inputs, checkpoint=item.checkpoint)

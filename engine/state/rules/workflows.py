@@ -8,6 +8,7 @@ from msgspec import UNSET, structs
 
 from engine.core import limits
 from engine.core.ids import step_execution_id
+from engine.model.jobs.coverage import dates_of_run
 from engine.model.jobs.job import Guarantee, WhenFull
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import (
@@ -177,12 +178,15 @@ def _step_context(state: State, run: Execution, going: StepStart, identity: str)
     work = f"{parent.work}/{going.node}"
     if going.item >= 0 and not is_step(going.job_id):
         work += entry_path(flow.items[going.node].values[going.item], going.item)
+    fire_us = flow.scheduled_us or run.scheduled_us
+    dates = dates_of_run(state.dispatched_version(run), parent)
     return first_context(
         Trigger.WORKFLOW,
         going.job_id,
         identity,
-        flow.scheduled_us or run.scheduled_us,
-        timezone=parent.timezone or state.dispatched_version(run).spec.timezone,
+        fire_us,
+        timezone=dates.zone_at(fire_us),
+        covers=dates.covers,
         original_us=parent.original_us,
         work=work,
         initiator=parent.initiator,

@@ -10,6 +10,7 @@ from engine.core.ids import Instant, JobId
 from engine.core.version import LEVEL
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import AfterLastRun, Job
+from engine.model.runs.context import RunContext
 from engine.model.workflows.workflow import step_job
 from engine.state.dependencies import check_dependencies
 from engine.state.levels import rules_at
@@ -126,7 +127,7 @@ class JobView(BaseView):
     def unmet_dependencies(self, job: Job, fire_us: Instant) -> str:
         """Return why a job's dependencies already rule out a fire time, or "" if they do not."""
         with self._lock:
-            return check_dependencies(self._state, job, fire_us).reason
+            return check_dependencies(self._state, job, RunContext(fire_us=fire_us)).reason
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
         """Return the jobs that depend on a job."""

@@ -18,6 +18,7 @@ from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.admission import find_obstacle
+from engine.state.chains import has_earlier_period_open
 from engine.state.messages.executions import Begin, StartExecutions
 from engine.state.pause_index import pauses_for
 from engine.state.view.regions import RegionView
@@ -61,6 +62,11 @@ class ScheduleView(RegionView, RunView):
             and not self.run_elsewhere(job)
             for job in jobs
         )
+
+    def has_earlier_period_open(self, job: Job, fire_us: Instant, now: Instant) -> bool:
+        """Return whether a job's chain has yet to finish a period before that of a fire time."""
+        with self._lock:
+            return has_earlier_period_open(self._state, job, fire_us, now)
 
     def next_us(self, job_id: JobId) -> Instant | None:
         """Return a job's next unclaimed fire time, or None if it has none."""

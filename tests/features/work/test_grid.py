@@ -1,32 +1,24 @@
 """The grid counts each piece of work once, on the date by which a repair selects it."""
 
 
-async def grid(pipeline, query="days=2"):
-    data = await pipeline.call(f"work/grid?{query}")
-    return {
-        row["job"].partition("/")[2]: [data["cells"][cell]["counts"] for cell in row["cells"]]
-        for row in data["jobs"]
-    }
-
-
 async def test_a_failed_night_is_followed_through_its_repair(pipeline):
     await pipeline.add("alone", "0 1 * * *")
     await pipeline.add_chain()
     await pipeline.add("archive", "0 7 * * *", dependencies=["report"])
     pipeline.failing = {"extract/11"}
     pipeline.run_until("12 09:00")
-    rows, chain = await grid(pipeline), ["extract", "load", "report", "archive"]
+    rows, chain = await pipeline.grid(), ["extract", "load", "report", "archive"]
     assert [*rows] == [*chain, "alone"]
     assert rows["extract"] == [{"failed": 1}, {"succeeded": 1}]
     assert rows["load"][0] == {"missed": 1}
     for query in ("unfinished=true", "q=LOA", "limit=4"):
-        assert [*await grid(pipeline, query)] == chain
+        assert [*await pipeline.grid(query)] == chain
     for query in ("tag=no:such", "target=other.test:443", "namespace=other"):
-        assert not await grid(pipeline, query)
+        assert not await pipeline.grid(query)
 
     pipeline.failing, pipeline.slow = set(), {"load/11"}
     await pipeline.repair("extract", downstream=True)
-    rows = await grid(pipeline, "days=1&through=2027-03-11")
+    rows = await pipeline.grid("days=1&through=2027-03-11")
     assert [rows[job][0] for job in chain[:3]] == [{"repaired": 1}, {"open": 1}, {"queued": 1}]
 
 
@@ -34,7 +26,7 @@ async def test_days_are_local_even_when_the_clocks_change(pipeline):
     pipeline.run_until("13 04:30")
     await pipeline.add("hourly", "0 * * * *", timezone="America/New_York")
     pipeline.run_until("15 05:30")
-    assert (await grid(pipeline, "days=3"))["hourly"] == [{"succeeded": n} for n in (24, 23, 2)]
+    assert (await pipeline.grid("days=3"))["hourly"] == [{"succeeded": n} for n in (24, 23, 2)]
 
 
 async def test_a_long_outage_is_split_into_days_by_the_schedule_of_its_time(pipeline):
@@ -45,7 +37,7 @@ async def test_a_long_outage_is_split_into_days_by_the_schedule_of_its_time(pipe
     pipeline.slow = {"often/12"}
     times = ("11T08:00", "12T08:00", "12T08:01")
     await pipeline.repair(selection=[{"job": "often", "at": f"2027-03-{at}:00Z"} for at in times])
-    assert (await grid(pipeline, "days=3&through=2027-03-13"))["often"] == [
+    assert (await pipeline.grid("days=3&through=2027-03-13"))["often"] == [
         {"missed": 1439, "repaired": 1},
         {"missed": 1438, "open": 1, "queued": 1},
         {"missed": 1440},

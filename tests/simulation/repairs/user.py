@@ -13,6 +13,7 @@ from app.features.backfills.planning import plan_backfill
 from app.features.backfills.writes import BackfillWrites
 from app.features.dead_letters.selection import find_dead_letters, plan_redrive
 from app.features.pauses.writes import PauseWrites
+from app.features.work.candidates import Selection
 from app.features.work.planning import RepairPlan, RepairPlanner
 from app.features.work.schemas import RepairRequest
 from app.features.work.selection import with_downstream
@@ -210,8 +211,8 @@ class Operator(User):
             job, now_us = known_job(gate.view, f"default/{name}"), self._world.now_us
             jobs = with_downstream(gate.view, [job], lambda _: request.downstream)
             history, identity = self._history(gate), repair_id(key)
-            planner = RepairPlanner(gate.view, history, history, request, OPERATOR)
-            plan = planner.plan(jobs, {job.id: [(since_us, now_us + 1)]}, now_us)
+            planner = RepairPlanner(gate.view, history, history, request, OPERATOR, now_us)
+            plan = planner.plan(jobs, Selection({job.id: [(since_us, now_us + 1)]}))
             repair = Repair(
                 id=identity,
                 items=plan.items,

@@ -1,0 +1,140 @@
+"""Previews, starts and follows a repair, for the commands `repair` and `job run --date`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Final
+from zoneinfo import ZoneInfo
+
+import typer
+
+from app.cli.output import Output, rows, show
+from app.cli.session import confirm
+from engine.core.english import abridged_list, counted
+
+if TYPE_CHECKING:
+    from app.client.api import ApiClient
+    from app.sdk.chronos_client import types
+
+POLL_S: Final = 0.5
+SHOWN_MAX: Final = 200
+_UNFINISHED: Final = ("waiting", "running")
+
+
+def run_repair(
+    client: ApiClient,
+    request: types.RepairRequest,
+    output: Output,
+    *,
+    asks: bool,
+    waits: bool,
+    dry_run: bool = False,
+) -> None:
+    """Show a repair's plan and carry it out. Exit with 1 if some of the work remains undone."""
+    data = client.repairs.start(request, dry_run=True)
+    left_out = data["left_out"]
+    if dry_run or not data["items"]:
+        show(data, output, _plan_lines(data, request))
+    else:
+        typer.echo("\n".join(_plan_lines(data, request)), err=output is not Output.TABLE)
+        if asks:
+            confirm(_question(request), yes=False)
+            request["plan"] = data["plan"]
+        data = client.repairs.start(request)
+        command = f"chronosctl run repair get {data['id']} --follow"
+        typer.echo(f"Started. To follow it: {command}", err=True)
+        if waits and data["id"]:
+            data = follow_repair(client, data["id"], output)
+        data["left_out"] = left_out
+        show(data, output, [summary(data)])
+    is_incomplete = any(work["code"] != "open" for work in left_out)
+    if not dry_run and (is_incomplete or data["state"] in ("failed", "cancelled")):
+        raise typer.Exit(1)
+
+
+def _question(request: types.RepairRequest) -> str:
+    if request.get("mark_wrong"):
+        return "Mark this work as wrong?"
+    return "Mark this work as done?" if request.get("mark_done") else "Start this repair?"
+
+
+def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[str]:
+    items, left_out = plan["items"], plan["left_out"]
+    nothing = "Nothing has succeeded" if request.get("mark_wrong") else "Nothing is outstanding"
+    lines = ["Nothing can be started." if left_out else f"{nothing} in this period."]
+    if items:
+        jobs = counted(len(plan["jobs"]), "job")
+        heading = f"{counted(len(items), 'piece')} of work in {jobs}"
+        is_serial = request.get("parallel") == 1 or len(plan["jobs"]) == 1
+        heading += ", in this order:" if is_serial else ":"
+        lines = [
+            heading,
+            *work_table(items[:SHOWN_MAX], "action", "inputs", "reason"),
+            *_omitted(items),
+        ]
+        if not is_serial and any(not item["action"].startswith("mark_") for item in items):
+            if plan.get("takes_turns"):
+                lines.append("A chain finishes one day before it starts the next.")
+            lines.append(
+                "Jobs run at the same time unless one depends on the other. If only their hours "
+                "put them in order, add --parallel 1."
+            )
+        if undated := sorted({item["job"] for item in items if item.get("may_ignore_date")}):
+            lines.append(
+                "Warning: these jobs show no sign of using their date, so each run may process "
+                f"today: {abridged_list(undated, 5)}. Use CHRONOS_DATE or run.date in them, or "
+                "set latest_only."
+            )
+    if left_out:
+        lines += ["", "Left out:", *work_table(left_out[:SHOWN_MAX], "reason"), *_omitted(left_out)]
+    codes = {work["code"] for work in left_out}
+    if "blocked" in codes and "needs_force" not in codes:
+        lines.append(
+            "Repair the upstream job with --downstream. If it was paused or disabled, add "
+            "--which incomplete, and give the first such day as --since."
+        )
+    if "needs_force" in codes:
+        lines.append("Check the target. Then repair with --force, or with --mark-done.")
+    return lines
+
+
+def _omitted(items: Sequence[object]) -> list[str]:
+    return [f"... and {len(items) - SHOWN_MAX:,} more"] if len(items) > SHOWN_MAX else []
+
+
+def work_table(works: Sequence[Mapping[str, Any]], *columns: str) -> list[str]:
+    """Format work with its local date and time, and those other columns that have any value."""
+    used = [column for column in columns if any(work.get(column) for work in works)]
+    lines = [
+        {**work, "time": _local_time(work), "inputs": work.get("inputs") or ""} for work in works
+    ]
+    return rows(lines, ["date", "time", "job", *used], whole=["job", "reason"])
+
+
+def _local_time(work: Mapping[str, Any]) -> str:
+    moment = datetime.fromisoformat(work["scheduled_time"])
+    return f"{moment.astimezone(ZoneInfo(work['timezone'])):%H:%M:%S %Z}"
+
+
+def summary(data: types.RepairDetail) -> str:
+    counts = ", ".join(f"{count:,} {state}" for state, count in data["counts"].items())
+    return f"Repair {data['id']} ({data['state']}): {counts}"
+
+
+def follow_repair(client: ApiClient, identity: str, output: Output) -> types.RepairDetail:
+    """Print each item when it ends or has a new reason to wait, and return the ended repair."""
+    printed = set[str]()
+    while True:
+        data = client.repairs.read(identity)
+        for item in data["items"] if output is Output.TABLE else ():
+            details = "  ".join(filter(None, (item["state"], item["execution_id"], item["reason"])))
+            line = f"{item['date']}  {_local_time(item)}  {item['job']}  {details}"
+            is_held = item["reason"] and (item["execution_id"] or "running" not in data["counts"])
+            if line not in printed and (is_held or item["state"] not in _UNFINISHED):
+                printed.add(line)
+                typer.echo(line)
+        if data["ended_at"]:
+            return data
+        time.sleep(POLL_S * (1 + data["total"] / 1_000))

@@ -1,0 +1,113 @@
+"""Orders the items of a repair, so that each chain finishes one day before it starts the next."""
+
+from __future__ import annotations
+
+import heapq
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import pairwise
+
+from msgspec import structs
+
+from engine.core.ids import JobId
+from engine.model.runs.repair import RepairItem
+from engine.state.view import View
+
+Ancestors = Mapping[JobId, set[JobId]]
+"""For each job of a repair, those of its other jobs on which it depends, directly or not."""
+
+
+def in_order(
+    view: View, items: Collection[RepairItem], *, newest_first: bool, takes_turns: bool
+) -> list[RepairItem]:
+    """Return the items with their positions, and with `takes_turns` their chains and turns."""
+    job_ids = {item.job_id for item in items}
+    ancestors = {job_id: _all_upstream(view, job_id) & job_ids for job_id in job_ids}
+    ordered: Iterable[RepairItem] = _depth_first(items, ancestors, newest_first=newest_first)
+    if takes_turns:
+        ordered = _with_turns(ordered, ancestors)
+    return [structs.replace(item, position=index) for index, item in enumerate(ordered)]
+
+
+def _all_upstream(view: View, job_id: JobId) -> set[JobId]:
+    found, pending = set[JobId](), [view.job(job_id)]
+    while pending:
+        job = pending.pop()
+        for upstream in map(view.job, job.spec.depends_on if job else ()):
+            if upstream and upstream.id not in found:
+                found.add(upstream.id)
+                pending.append(upstream)
+    return found
+
+
+def _depth_first(
+    items: Collection[RepairItem], ancestors: Ancestors, *, newest_first: bool
+) -> Iterator[RepairItem]:
+    """Yield items by their times, except that each is followed by the items that it releases."""
+    by_key = {item.work: item for item in items}
+    by_time = sorted(items, key=lambda item: -item.fire_us if newest_first else item.fire_us)
+    ranks = {item.work: rank for rank, item in enumerate(by_time)}
+    blockers = _blockers(items, ancestors, newest_first=newest_first)
+    followers = defaultdict[str, list[str]](list)
+    for key, others in blockers.items():
+        for other in others:
+            followers[other].append(key)
+    due = [rank for key, rank in ranks.items() if not blockers[key]]
+    released: list[int] = []
+    while due or released:
+        item = by_time[heapq.heappop(released or due)]
+        yield item
+        for key in followers[item.work]:
+            blockers[key].remove(item.work)
+            if not blockers[key]:
+                heapq.heappush(due if by_key[key].job_id == item.job_id else released, ranks[key])
+
+
+def _blockers(
+    items: Collection[RepairItem], ancestors: Ancestors, *, newest_first: bool
+) -> dict[str, set[str]]:
+    """Return for each item the items that must come before it."""
+    by_job = defaultdict[JobId, list[RepairItem]](list)
+    for item in sorted(items, key=lambda item: item.fire_us):
+        by_job[item.job_id].append(item)
+    job_of = {item.work: item.job_id for item in items}
+    blockers = {}
+    for item in items:
+        needed = {key for _, keys in item.needs for key in keys if key in job_of}
+        # Work outside the repair, such as a waiting run, may connect it to further upstream jobs.
+        for job_id in ancestors[item.job_id] - {job_of[key] for key in needed}:
+            earlier = bisect_right(by_job[job_id], item.fire_us, key=lambda other: other.fire_us)
+            if earlier:
+                needed.add(by_job[job_id][earlier - 1].work)
+        blockers[item.work] = needed
+    for own in by_job.values():
+        for before, after in pairwise(reversed(own) if newest_first else own):
+            blockers[after.work].add(before.work)
+    return blockers
+
+
+def _with_turns(items: Iterable[RepairItem], ancestors: Ancestors) -> Iterator[RepairItem]:
+    """Number the turns. A new one begins where a job could overwrite what the turn still reads."""
+    chains = _chain_numbers(ancestors)
+    turns = defaultdict[int, int](lambda: 1)
+    in_use = defaultdict[int, set[JobId]](set)
+    for item in items:
+        chain = chains[item.job_id]
+        if item.job_id in in_use[chain]:
+            turns[chain] += 1
+            in_use[chain].clear()
+        in_use[chain] |= {item.job_id, *ancestors[item.job_id]}
+        yield structs.replace(item, chain=chain, turn=turns[chain])
+
+
+def _chain_numbers(ancestors: Ancestors) -> dict[JobId, int]:
+    groups = {job_id: {job_id} for job_id in ancestors}
+    for job_id, upstream in ancestors.items():
+        for other in upstream:
+            if groups[other] is not groups[job_id]:
+                groups[job_id] |= groups[other]
+                groups |= dict.fromkeys(groups[other], groups[job_id])
+    firsts = sorted({min(group) for group in groups.values()})
+    numbers = {job_id: number for number, job_id in enumerate(firsts)}
+    return {job_id: numbers[min(group)] for job_id, group in groups.items()}

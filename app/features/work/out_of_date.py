@@ -1,0 +1,173 @@
+"""Finds successful work that is out of date. Finding it blocks.
+
+Work is out of date if a user has marked it as wrong, if a result that it needs was replaced after
+its run started, or if it needs work that is out of date. Only a repeat replaces a result, so the
+search starts from the repeats, and usually ends there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+import structlog
+from starlette.requests import Request
+
+from app.api.deps import actor_of, node_services
+from app.features.work.candidates import Candidate, all_candidates, is_latest
+from app.features.work.past_work import PastWork
+from app.features.work.selection import chains_of, with_downstream
+from app.writes.policies import add_warning
+from engine.core.clock import DAY_US
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant, JobId
+from engine.guard.caller import access_of
+from engine.guard.need import needs_on_job
+from engine.history.readable import Readable, fetch_all
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.job import Job
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
+from engine.model.runs.work import WorkRecord
+from engine.state.view import View
+from engine.timing.schedule import Span
+
+log = structlog.get_logger(__name__)
+
+UPSTREAM_AGE_US: Final = 64 * DAY_US
+"""How much older than some work its upstream work can be: a monthly run may be a month late."""
+
+
+class OutOfDate(NamedTuple):
+    """Successful work, and why it is out of date."""
+
+    work: WorkRecord
+    reason: str
+
+
+def visible_out_of_date(request: Request, periods: Mapping[JobId, Span]) -> dict[str, OutOfDate]:
+    """Return the out-of-date work of those jobs whose runs a request's caller may read."""
+    node, access = node_services(request), access_of(actor_of(request))
+    found = find_out_of_date(node.view, node.history, periods, node.clock.now_us())
+    jobs = filter(None, map(node.view.job, {each.work.job_id for each in found.values()}))
+    readable = {
+        job.id for job in jobs if all(map(access.permits, needs_on_job("execution:read", job)))
+    }
+    return {key: each for key, each in found.items() if each.work.job_id in readable}
+
+
+def find_out_of_date(
+    view: View, history: Readable, periods: Mapping[JobId, Span], now_us: Instant
+) -> dict[str, OutOfDate]:
+    """Return by its key the out-of-date work in each job's period. `view` must not be scoped."""
+    if not periods:
+        return {}
+    jobs = _with_upstream(view, [*filter(None, map(view.job, periods))])
+    replaced = _replaced_times(view, history, jobs, min(start for start, _ in periods.values()))
+    affected = with_downstream(view, [jobs[key] for key in replaced], lambda job: job.id in jobs)
+    found: dict[str, OutOfDate] = {}
+    for chain in chains_of(affected):
+        try:
+            past = PastWork(
+                view,
+                history,
+                chain,
+                {job.id: [replaced[job.id]] for job in chain if job.id in replaced},
+                view.open_executions(),
+                now_us=now_us,
+                is_complete=False,
+            )
+        except InvalidDocument as error:
+            _warn_about_size(chain[0], error.problems[0])
+            continue
+        candidates = [
+            each
+            for each in all_candidates(view, past, chain)
+            if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
+        ]
+        found |= _judge(history, candidates)
+    return {key: each for key, each in found.items() if _is_in(each.work, periods)}
+
+
+def _warn_about_size(job: Job, problem: Problem) -> None:
+    message = f"a chain was not checked for out-of-date work: {problem.reason}; {problem.hint}"
+    add_warning("job", (job.namespace, job.name), "since", message)
+    log.warning("chain not checked for out-of-date work", job=job.id, error=problem.reason)
+
+
+def _is_in(work: WorkRecord, periods: Mapping[JobId, Span]) -> bool:
+    start_us, end_us = periods.get(work.job_id, (0, 0))
+    return start_us <= work.fire_us < end_us
+
+
+def _with_upstream(view: View, jobs: list[Job]) -> dict[JobId, Job]:
+    found = {job.id: job for job in jobs}
+    for job in jobs:  # the list grows during the loop
+        for upstream in filter(None, map(view.job, job.spec.depends_on)):
+            if upstream.id not in found:
+                found[upstream.id] = upstream
+                jobs.append(upstream)
+    return found
+
+
+def _replaced_times(
+    view: View, history: Readable, jobs: Mapping[JobId, Job], since_us: Instant
+) -> dict[JobId, Span]:
+    names = {name for job in jobs.values() for name in job.spec.depends_on}
+    upstream = [job.id for job in map(view.job, names) if job]
+    parameters = {
+        "since": max(0, since_us - (UPSTREAM_AGE_US if upstream else 0)),
+        "upstream": upstream,
+        "done": Reason.MARKED_DONE.value,
+        "wrong": Reason.MARKED_WRONG.value,
+    }
+    rows = fetch_all(history, sql("replaced_results"), parameters)
+    return {key: (first_us, last_us + 1) for key, first_us, last_us in rows if key in jobs}
+
+
+def _judge(history: Readable, candidates: Sequence[Candidate]) -> dict[str, OutOfDate]:
+    """Return the out-of-date work among candidates that come after the work that they need."""
+    successes = [each for each in candidates if each.work.outcome is Outcome.SUCCEEDED]
+    starts = _start_times(history, [each.work for each in successes if any(_repeats(each))])
+    found: dict[str, OutOfDate] = {}
+    for candidate in successes:
+        work = candidate.work
+        started_us = starts.get(work.run, work.decided_us)
+        if reason := _reason(candidate, started_us, found):
+            found[work.key] = OutOfDate(work, reason)
+    return found
+
+
+def _reason(candidate: Candidate, started_us: Instant, found: Mapping[str, OutOfDate]) -> str:
+    job, work, required = candidate
+    if work.reason_code is Reason.MARKED_WRONG:
+        return work.reason
+    is_accepted = work.reason_code is Reason.MARKED_DONE
+    for name, other in _repeats(candidate):
+        if other.decided_index > work.decided_index or other.decided_us > started_us:
+            is_wrong = other.reason_code is Reason.MARKED_WRONG
+            return f"{_shown(job, name)} {'was marked as wrong' if is_wrong else 'has run again'}"
+    for name, works in () if is_accepted else required.items():
+        if any(other.key in found for other in works):
+            return f"{_shown(job, name)} is out of date"
+    return ""
+
+
+def _shown(job: Job, upstream: str) -> str:
+    return upstream.removeprefix(f"{job.namespace}/")
+
+
+def _repeats(candidate: Candidate) -> Iterator[tuple[str, WorkRecord]]:
+    """Yield the needed work whose result comes from a repeat, with the name of its job."""
+    for name, works in candidate.required.items():
+        for work in works:
+            has_new_result = work.is_repeated and work.outcome is Outcome.SUCCEEDED
+            if has_new_result and work.reason_code is not Reason.MARKED_DONE:
+                yield name, work
+
+
+def _start_times(history: Readable, works: Sequence[WorkRecord]) -> dict[str, Instant]:
+    if not works:
+        return {}
+    parameters = {"ids": [work.run for work in works], "since": min(w.decided_us for w in works)}
+    return dict(fetch_all(history, sql("run_starts"), parameters))

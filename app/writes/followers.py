@@ -1,0 +1,92 @@
+"""Gives followers the fire times of their upstream jobs, when either of the two is saved."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from msgspec import structs
+
+from app.writes.policies import warn
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.dependencies import sort_by_dependencies
+from engine.model.jobs.following import can_be_followed, inherited_covers, with_upstream_timing
+from engine.model.jobs.job import Job, JobSpec
+from engine.state.view import View
+
+
+def resolved_follower(
+    view: View,
+    spec: JobSpec,
+    document: Mapping[str, Any],
+    stored: Job | None = None,
+    unsaved: Mapping[str, Job] | None = None,
+) -> JobSpec:
+    """Return a spec with the fire times of its upstream jobs, if it has no schedule of its own.
+
+    `unsaved` has the jobs of the same request by name. If an upstream job does not exist, the spec
+    stays as it is: a dry run may lack that job, and a write is refused for it.
+
+    Raises:
+        InvalidDocument: none of its upstream jobs has fire times.
+    """
+    if not spec.follows_upstream:
+        return spec
+    upstreams = _upstreams(view, spec, unsaved or {})
+    if len(upstreams) < len(spec.depends_on):
+        return spec
+    is_new_follower = stored is None or not stored.spec.follows_upstream
+    # A dry run leaves the new upstream of a follower unresolved, like that follower itself.
+    has_times = any(can_be_followed(job.spec) or job.spec.follows_upstream for job in upstreams)
+    if is_new_follower and not has_times:
+        reason = f"is missing, and {upstreams[0].name} has no fire times to share"
+        hint = "give one of the two a schedule, or start this job with a trigger"
+        raise InvalidDocument([Problem("schedule", reason, hint)])
+    stated_covers = spec.covers if document.get("covers") else None
+    resolved = with_upstream_timing(structs.replace(spec, covers=stated_covers), upstreams)
+    known = (resolved, stored.spec) if stored else (resolved,)
+    for name in ("schedule", "timezone", "calendar"):
+        if document.get(name) and all(document[name] != getattr(each, name) for each in known):
+            reason = f"{name} is ignored, because the job has the fire times of its upstream"
+            hint = "remove it, or write a schedule and remove follows_upstream"
+            warn(spec, Problem(name, reason, hint))
+    return resolved
+
+
+def changed_followers(view: View, job: Job, spec: JobSpec) -> list[tuple[Job, JobSpec]]:
+    """Return the followers whose fire times or periods an edit changes, each with its new spec."""
+    if job.spec.has_same_fire_times(spec) and job.spec.covers is spec.covers:
+        return []
+    edited, changes = {_name(job): structs.replace(job, spec=spec)}, []
+    for follower in _followers_in_order(view, job):
+        own = follower.spec
+        if own.covers is inherited_covers(_upstreams(view, own, {})):
+            own = structs.replace(own, covers=None)
+        new = with_upstream_timing(own, _upstreams(view, own, edited))
+        if new != follower.spec:
+            edited[_name(follower)] = structs.replace(follower, spec=new)
+            changes.append((follower, new))
+    if any(not new.has_schedule for _, new in changes):
+        reason = "its dependents without a schedule no longer have any fire times"
+        warn(spec, Problem("schedule", reason, "give them a schedule, or start them by a trigger"))
+    return changes
+
+
+def _followers_in_order(view: View, job: Job) -> list[Job]:
+    """Return the direct and indirect followers of a job, each after its upstream jobs."""
+    found, pending = dict[str, Job](), [job]
+    while pending:
+        for other in view.waited_for_by(pending.pop().id):
+            if other.spec.follows_upstream and _name(other) not in found:
+                found[_name(other)] = other
+                pending.append(other)
+    order, _ = sort_by_dependencies({name: each.spec.depends_on for name, each in found.items()})
+    return [found[name] for name in order]
+
+
+def _upstreams(view: View, spec: JobSpec, unsaved: Mapping[str, Job]) -> Sequence[Job]:
+    return [job for name in spec.depends_on if (job := unsaved.get(name) or view.job(name))]
+
+
+def _name(job: Job) -> str:
+    return f"{job.namespace}/{job.name}"

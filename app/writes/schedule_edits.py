@@ -1,0 +1,141 @@
+"""Decides what an edit of a job's schedule means for the current day, and tells the user."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+from zoneinfo import ZoneInfo
+
+from msgspec import structs
+
+from app.writes.policies import warn
+from engine.core.clock import DAY_US, to_datetime
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.model.jobs.canary import Handover
+from engine.model.jobs.job import Job, JobSpec
+from engine.state.view import View
+from engine.timing.moves import day_start
+from engine.timing.originals import original_time
+from engine.timing.periods import Covers, PastZone
+from engine.timing.zones import find_zone
+
+PAST_ZONES_MAX: Final = 8
+"""How many earlier time zones a job remembers."""
+
+
+def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Handover | None:
+    """Return how a job moves to another schedule or time zone; None if it just starts afresh.
+
+    Raises:
+        InvalidDocument: the job's next period would be due before its latest one.
+    """
+    is_retimed = job.spec.timing != spec.timing
+    # Regions share a job's schedule, but not its past.
+    is_shared = spec.region_config or view.locator.other_runners(job)
+    if not is_retimed or is_shared or spec.runs_elsewhere or not view.rules().has_periods:
+        return None
+    if spec.covers:
+        return _period_handover(view, job, spec, spec.covers, now_us)
+    return _dropped_day(view, job, spec, now_us)
+
+
+def first_undecided_fire(
+    view: View, job: Job, fire_us: Instant | None, now_us: Instant
+) -> Instant | None:
+    """Return the fire time with which a disabled job goes on, so that no period runs twice."""
+    if fire_us is None or not (job.spec.covers and job.stopped_before_us):
+        return fire_us
+    position_of = job.dates.position_of
+    is_current = position_of(fire_us) == position_of(now_us)
+    if is_current and position_of(fire_us) < position_of(job.stopped_before_us):
+        return view.fires(job).next_after(fire_us)
+    return fire_us
+
+
+def _period_handover(
+    view: View, job: Job, spec: JobSpec, covers: Covers, now_us: Instant
+) -> Handover | None:
+    """Continue with the first period that is undecided, even if its new time has passed."""
+    pending_us = view.next_us(job.id)
+    undecided_us = pending_us or job.stopped_before_us
+    if not undecided_us:
+        return None
+    # An edit that also adds `covers` says what the earlier runs have covered too.
+    before = job.dates._replace(covers=covers)
+    after = before._replace(timezone=spec.timezone, past_zones=())
+    latest_us = view.fires(job).last_before(undecided_us) or 0
+    past_zones = job.past_zones
+    if spec.timezone != job.spec.timezone:
+        until_us = max([latest_us, *(past.until_us for past in past_zones)])
+        past_zones = (*past_zones, PastZone(until_us, job.spec.timezone))[-PAST_ZONES_MAX:]
+    schedule = view.fires_of(spec, job.id)
+    if pending_us is None:  # the job is disabled, and owes no period
+        next_us = schedule.next_after(now_us)
+        return Handover(pending_us=None, next_us=next_us, past=(), pinned=(), past_zones=past_zones)
+    owed = before.position_of(pending_us, view.original_time(job, pending_us))
+    has_run = latest_us > job.created_at or view.last_run(job.id) is not None
+    decided = before.position_of(latest_us, view.original_time(job, latest_us)) if has_run else 0
+    # The new time of the owed period can be earlier by that period, and by a change of time zone.
+    next_us = schedule.next_after(min(now_us, pending_us) - covers.longest_us - 2 * DAY_US)
+    while next_us is not None:
+        position = after.position_of(next_us, original_time(schedule, next_us))
+        if position > decided and (next_us > now_us or position >= owed):
+            break
+        next_us = schedule.next_after(next_us)
+    if next_us is not None and has_run and next_us <= latest_us:
+        reason = "would make the next period due before the run for the previous one"
+        hint = "move the time of day and the time zone in two edits, with a run between them"
+        raise InvalidDocument([Problem("timezone", reason, hint)])
+    edited = structs.replace(job, spec=spec, past_zones=past_zones)
+    _describe_next_period(view, edited, next_us, now_us)
+    return Handover(
+        pending_us=pending_us, next_us=next_us, past=(), pinned=(), past_zones=past_zones
+    )
+
+
+def _describe_next_period(view: View, job: Job, next_us: Instant | None, now_us: Instant) -> None:
+    if next_us is None or job.spec.follows_upstream:
+        return
+    when = "now" if next_us <= now_us else f"at {_local(job.spec, next_us):%Y-%m-%d %H:%M %Z}"
+    reason = f"the next run is for {job.dates.date_of(next_us)}, and starts {when}"
+    hint = "no period is left out or repeated"
+    if followers := sum(other.spec.follows_upstream for other in view.waited_for_by(job.id)):
+        hint += f", and dependents without a schedule ({followers}) move with it"
+    warn(job.spec, Problem("schedule", reason, hint))
+
+
+def _dropped_day(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Handover | None:
+    """Warn if a daily job runs twice today or not at all, and record the latter as missed."""
+    pending_us = view.next_us(job.id)
+    if pending_us is None or pending_us <= now_us or view.last_run(job.id) is None:
+        return None
+    old, new = _daily_time(view, job, job.spec, now_us), _daily_time(view, job, spec, now_us)
+    if old is None or new is None:
+        return None
+    if job.created_at < old <= now_us < new:
+        reason = f"it was due today at {_local(job.spec, old):%H:%M %Z}, and runs again at "
+        reason += f"{_local(spec, new):%H:%M %Z}"
+        warn(spec, Problem("schedule", reason, "set starts_at to begin tomorrow, or set covers"))
+    if not new <= now_us < old:
+        return None
+    local = _local(spec, new)
+    reason = f"today's run moves to {local:%H:%M %Z}, which has passed, and is recorded as missed"
+    hint = f"to run it: chronosctl job run {spec.namespace}/{spec.name} --date {local:%Y-%m-%d}"
+    warn(spec, Problem("schedule", reason, hint))
+    next_us = view.fires_of(spec, job.id).next_after(now_us)
+    return Handover(
+        pending_us=pending_us, next_us=next_us, past=(), pinned=(), missed=((new, new),)
+    )
+
+
+def _daily_time(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Instant | None:
+    """Return a spec's only fire time on the job's current day, if it has exactly one."""
+    zone = find_zone(job.spec.timezone)
+    start_us, end_us = day_start(zone, now_us), day_start(zone, now_us, 1)
+    fires = view.fires_of(spec, job.id).between(start_us - 1, end_us - 1, 2)
+    return fires[0] if len(fires) == 1 else None
+
+
+def _local(spec: JobSpec, at_us: Instant) -> datetime:
+    return to_datetime(at_us).astimezone(ZoneInfo(spec.timezone))

@@ -1,0 +1,173 @@
+"""The periods that jobs cover, and the dates by which users know their work.
+
+A job without `covers` has no periods. The date of its work is that of the fire time.
+"""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from enum import StrEnum
+from functools import lru_cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from engine.core.clock import DAY_US, HOUR_US
+from engine.core.ids import Instant
+from engine.timing.local_days import day_at, first_instant_showing, wall_at
+from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule import Span
+from engine.timing.zones import Zone, find_zone
+
+SAMPLE_START_US: Final = 1_767_571_200_000_000
+"""Schedules are compared from 5 January 2026 on, so that the result never depends on the clock."""
+SAMPLE_US: Final = 400 * DAY_US
+_SAMPLED_FIRES: Final = 800
+_EPOCH: Final = date(1970, 1, 1)
+
+
+class Covers(StrEnum):
+    """The period that a run works on, relative to its fire time. Weeks begin on Monday."""
+
+    DAY = "day"
+    PREVIOUS_HOUR = "previous-hour"
+    PREVIOUS_DAY = "previous-day"
+    PREVIOUS_WEEK = "previous-week"
+    PREVIOUS_MONTH = "previous-month"
+
+    @property
+    def unit(self) -> str:
+        """The length of a period: hour, day, week or month."""
+        return self.value.removeprefix("previous-")
+
+    @property
+    def lag(self) -> int:
+        """The number of periods by which the covered one precedes that of the fire time."""
+        return 0 if self is Covers.DAY else 1
+
+    @property
+    def longest_us(self) -> int:
+        """An upper bound on the length of a period, which allows for clock changes."""
+        days = {"hour": 0, "day": 1, "week": 7, "month": 31}[self.unit]
+        return days * DAY_US + 2 * HOUR_US
+
+
+class Period(NamedTuple):
+    """An hour, day, week or month. Its end is exclusive, and `date` is its first day."""
+
+    start_us: Instant
+    end_us: Instant
+    date: date
+
+
+class PastZone(NamedTuple):
+    """The time zone that a job had for its fire times up to `until_us`."""
+
+    until_us: Instant
+    timezone: str
+
+
+class Dates(NamedTuple):
+    """Maps a job's fire times to their periods and dates, and back.
+
+    Where a calendar has moved a fire time, `original_us` decides its period.
+    """
+
+    covers: Covers | None
+    timezone: str
+    past_zones: tuple[PastZone, ...] = ()
+
+    def zone_at(self, fire_us: Instant) -> str:
+        """Return the time zone of a fire time's date."""
+        zones = (past.timezone for past in self.past_zones if fire_us <= past.until_us)
+        return next(zones, self.timezone)
+
+    def period_of(self, fire_us: Instant, original_us: Instant = 0) -> Period | None:
+        """Return the period that a fire time covers, or None if the job has no `covers`."""
+        if self.covers is None:
+            return None
+        return _period(self.covers, self.zone_at(fire_us), original_us or fire_us)
+
+    def date_of(self, fire_us: Instant, original_us: Instant = 0) -> date:
+        """Return the date of a fire time's work.
+
+        >>> new_year_us = 1_798_765_200_000_000  # 2027-01-01T01:00:00Z
+        >>> str(Dates(Covers.PREVIOUS_MONTH, "UTC").date_of(new_year_us))
+        '2026-12-01'
+        """
+        if period := self.period_of(fire_us, original_us):
+            return period.date
+        return _date_at(find_zone(self.zone_at(fire_us)), fire_us)
+
+    def position_of(self, fire_us: Instant, original_us: Instant = 0) -> int:
+        """Return a number that orders a job's periods, also across a change of time zone."""
+        period = self.period_of(fire_us, original_us)
+        if period and self.covers is Covers.PREVIOUS_HOUR:
+            return period.start_us
+        return self.date_of(fire_us, original_us).toordinal()
+
+    def first_time_of(self, day: date) -> Instant:
+        """Return the earliest possible fire time whose work has this date, or a later one."""
+        since_us = -DAY_US
+        for until_us, timezone in self.past_zones:
+            if (first_us := self._first_time_in(timezone, day)) <= until_us:
+                return max(since_us, first_us)
+            since_us = until_us + 1
+        return max(since_us, self._first_time_in(self.timezone, day))
+
+    def times_of(self, first: date, last: date) -> Span:
+        """Return the range of the fire times whose work has a date from `first` to `last`."""
+        return self.first_time_of(first), self.first_time_of(last + timedelta(days=1))
+
+    def first_time_from(self, start_us: Instant) -> Instant:
+        """Return the earliest possible fire time whose period starts at or after an instant."""
+        return _first_time_from(self.covers, find_zone(self.zone_at(start_us)), start_us)
+
+    def _first_time_in(self, timezone: str, day: date) -> Instant:
+        zone = find_zone(timezone)
+        return _first_time_from(self.covers, zone, _midnight(zone, day))
+
+
+@lru_cache(1024)
+def repeated_period(covers: Covers, timing: Timing, key: str) -> Period | None:
+    """Return a period in which a job with this ID fires twice, if it has one in about a year."""
+    schedule, timezone = schedule_of(timing, key), timing.timezone
+    first_us = schedule.next_after(SAMPLE_START_US)
+    fires = schedule.between(first_us - 1, first_us + SAMPLE_US, _SAMPLED_FIRES) if first_us else []
+    periods = (_period(covers, timezone, fire_us) for fire_us in fires)
+    return next((period for period, following in pairwise(periods) if period == following), None)
+
+
+@lru_cache(1024)
+def _period(covers: Covers, timezone: str, at_us: Instant) -> Period:
+    zone = find_zone(timezone)
+    start_us = _boundary(covers, zone, at_us, -covers.lag)
+    end_us = _boundary(covers, zone, at_us, 1 - covers.lag)
+    return Period(start_us, end_us, _date_at(zone, start_us))
+
+
+def _first_time_from(covers: Covers | None, zone: Zone, start_us: Instant) -> Instant:
+    if covers is None:
+        return start_us
+    is_within_period = _boundary(covers, zone, start_us, 0) < start_us
+    return _boundary(covers, zone, start_us, covers.lag + is_within_period)
+
+
+def _boundary(covers: Covers, zone: Zone, at_us: Instant, later: int) -> Instant:
+    """Return the start of the period that contains an instant, or of the one `later` after it."""
+    if covers is Covers.PREVIOUS_HOUR:
+        return at_us - wall_at(zone, at_us) % HOUR_US + later * HOUR_US
+    day = _date_at(zone, at_us)
+    if covers is Covers.PREVIOUS_WEEK:
+        return _midnight(zone, day + timedelta(days=7 * later - day.weekday()))
+    if covers is Covers.PREVIOUS_MONTH:
+        year, month = divmod(12 * day.year + day.month - 1 + later, 12)
+        return _midnight(zone, date(year, month + 1, 1))
+    return _midnight(zone, day + timedelta(days=later))
+
+
+def _date_at(zone: Zone, at_us: Instant) -> date:
+    return _EPOCH + timedelta(days=day_at(zone, at_us))
+
+
+def _midnight(zone: Zone, day: date) -> Instant:
+    return first_instant_showing(zone, (day - _EPOCH).days * DAY_US)

@@ -1,0 +1,104 @@
+"""A repair finishes one day of a chain before the next, unless its options say otherwise."""
+
+import pytest
+
+from tests.kit.pipeline import days
+
+
+@pytest.fixture
+async def three_lost_days(pipeline):
+    await pipeline.add_chain()
+    await lose_three_days(pipeline)
+
+
+async def lose_three_days(pipeline):
+    pipeline.failing = {"extract/11", "extract/12", "extract/13"}
+    pipeline.run_until("13 09:00")
+    pipeline.failing = set()
+
+
+async def test_a_slow_last_job_holds_back_the_next_day(pipeline, three_lost_days):
+    pipeline.slow = {"report/11"}
+    repair = await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == days(11)[:2]
+    pipeline.slow = set()
+    pipeline.settle()
+    planned = [f"{item['job'][8:]}/{item['date'][-2:]}" for item in repair["items"]]
+    assert pipeline.done == planned == days(11, 12, 13)
+
+
+async def test_days_can_overlap(pipeline, three_lost_days):
+    pipeline.slow = {"load/11"}
+    await pipeline.repair("extract", downstream=True, overlap=True)
+    assert pipeline.done == days(11, 12, 13, jobs=["extract"])
+
+
+async def test_the_newest_day_can_come_first(pipeline, three_lost_days):
+    await pipeline.repair("extract", downstream=True, newest_first=True)
+    assert pipeline.done == days(13, 12, 11)
+
+
+async def test_branches_of_a_day_and_other_chains_run_side_by_side(pipeline):
+    await pipeline.add_chain()
+    await pipeline.add("archive", "0 4 * * *", dependencies=["extract"])
+    await pipeline.add("other", "0 5 * * *")
+    await lose_three_days(pipeline)
+    pipeline.slow = {"load/11"}
+    await pipeline.repair("extract", "other", downstream=True, which="all", since="2027-03-11")
+    assert {*pipeline.done} == {"extract/11", "archive/11", *days(11, 12, 13, jobs=["other"])}
+
+
+async def test_runs_that_wait_for_the_repair_take_turns_too(pipeline):
+    await pipeline.add_chain(wait_for_repair=True, timeout="7d")
+    await lose_three_days(pipeline)
+    pipeline.slow = {"report/11"}
+    await pipeline.repair("extract")
+    assert pipeline.done == days(11)[:2]
+    pipeline.slow = set()
+    pipeline.settle()
+    assert pipeline.done == days(11, 12, 13)
+
+
+async def test_a_job_can_be_left_out(pipeline, three_lost_days):
+    await pipeline.repair("extract", downstream=True, exclude=["report"])
+    assert pipeline.done == days(11, 12, 13, jobs=["extract", "load"])
+    assert await pipeline.outstanding() == days(11, 12, 13, jobs=["report"])
+
+
+async def test_a_job_can_repeat_only_its_latest_day(pipeline, three_lost_days):
+    await pipeline.edit("report", latest_only=True)
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == [*days(11, 12, jobs=["extract", "load"]), *days(13)]
+    assert await pipeline.outstanding() == []
+    await pipeline.run_date("report", 11)
+    assert pipeline.done == ["report/11"]
+
+
+async def test_a_rate_spaces_the_starts(pipeline, three_lost_days):
+    await pipeline.repair("extract", per_minute=1)
+    pipeline.run_until("13 09:00:59")
+    assert pipeline.done == ["extract/11"]
+    pipeline.run_until("13 09:01")
+    assert pipeline.done == ["extract/11", "extract/12"]
+
+
+async def test_the_preview_marks_jobs_that_may_ignore_their_date(pipeline):
+    for name, command in (("dated", 'load "$CHRONOS_DATE"'), ("by-clock", "load $(date +%F)")):
+        await pipeline.call("jobs", {"name": name, "schedule": "0 2 * * *", "command": command})
+    request = {"namespace": "default", "since": "2027-03-09", "which": "all"}
+    items = (await pipeline.call("repairs?dry_run=true", request))["items"]
+    marked = [(item["job"], item["date"]) for item in items if item["may_ignore_date"]]
+    assert (len(items), marked) == (4, [("default/by-clock", "2027-03-09")])
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ({"exclude": ["report"]}, "report is not part of this repair"),
+        ({"from_steps": ["load"]}, "applies only to workflows"),
+        ({"mark_wrong": True, "note": "empty"}, "say which days are wrong"),
+    ],
+)
+async def test_an_option_without_effect_is_refused(pipeline, three_lost_days, options, expected):
+    error = await pipeline.call("repairs", {"jobs": ["extract"]} | options, status=400)
+    assert expected in str(error)

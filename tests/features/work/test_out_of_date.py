@@ -1,0 +1,75 @@
+"""Work that was built on a replaced result is outstanding until it is done again."""
+
+import pytest
+
+from tests.kit.pipeline import days
+
+
+@pytest.fixture(params=["add_chain", "add_followers"])
+async def chain(pipeline, request):
+    await getattr(pipeline, request.param)()
+    pipeline.run_until("14 09:00")
+
+
+async def rerun(pipeline, job, day):
+    listed = (await pipeline.call(f"work?job={job}"))["work"]
+    (run,) = (work["execution_id"] for work in listed if work["date"].endswith(day))
+    await pipeline.call(f"executions/{run}/replay", {})
+
+
+async def test_a_rerun_leaves_its_dependents_out_of_date(pipeline, chain):
+    await rerun(pipeline, "extract", "12")
+    assert "repair default/extract --downstream" in pipeline.warnings
+    assert sorted(await pipeline.outstanding()) == ["load/12", "report/12"]
+    rows = await pipeline.grid("days=2&through=2027-03-12")
+    assert rows["report"] == [{"succeeded": 1}, {"out_of_date": 1}]
+    repair = await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == ["load/12", "report/12"]
+    assert repair["state"] == "succeeded"
+    assert await pipeline.outstanding() == []
+
+
+async def test_a_day_that_is_marked_as_wrong_is_redone_with_its_dependents(pipeline, chain):
+    selection = [{"job": "extract", "at": "2027-03-12"}]
+    await pipeline.repair(selection=selection, mark_wrong=True, note="no rows")
+    assert pipeline.done == []
+    listed = (await pipeline.call("work?outstanding=true"))["work"]
+    assert {(work["outcome"], work["reason"]) for work in listed} == {
+        ("succeeded", "marked as wrong: no rows"),
+        ("succeeded", "extract was marked as wrong"),
+        ("succeeded", "load is out of date"),
+    }
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == days(12)
+    assert await pipeline.outstanding() == []
+
+
+async def test_a_failed_repeat_replaces_nothing(pipeline, chain):
+    pipeline.failing = {"extract/12"}
+    await rerun(pipeline, "extract", "12")
+    assert await pipeline.outstanding() == []
+
+
+async def test_marking_it_as_done_accepts_it_with_what_was_built_on_it(pipeline, chain):
+    await rerun(pipeline, "extract", "12")
+    await pipeline.repair("load", mark_done=True, note="the rows were the same")
+    assert (pipeline.done, await pipeline.outstanding()) == ([], [])
+
+
+async def test_a_result_that_is_replaced_while_a_dependent_runs_counts(pipeline):
+    await pipeline.add_chain()
+    pipeline.slow = {"load/11"}
+    pipeline.run_until("11 03:01")
+    await rerun(pipeline, "extract", "11")
+    pipeline.slow = set()
+    pipeline.settle()
+    assert await pipeline.outstanding() == ["load/11"]
+
+
+async def test_repairing_a_day_also_redoes_what_ran_without_it(pipeline):
+    await pipeline.add_chain(condition="all_complete")
+    pipeline.failing = {"extract/11"}
+    pipeline.run_until("12 09:00")
+    pipeline.failing = set()
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == days(11)

@@ -1,0 +1,151 @@
+"""With `covers`, each period runs exactly once, and every view knows it by the same date."""
+
+import pytest
+
+from tests.kit.pipeline import days
+
+ALONE = ["extract"]
+
+
+@pytest.fixture
+async def extract(pipeline):
+    await pipeline.add_periods("extract", "5 18 * * *", covers="previous-day")
+    pipeline.run_until("11 08:00")
+    assert pipeline.done == ["extract/09"]
+
+
+async def test_a_day_is_listed_shown_and_repaired_by_the_date_that_it_covers(pipeline, extract):
+    pipeline.failing = {"extract/10", "extract/11"}
+    pipeline.run_until("14 09:00")
+    assert await pipeline.outstanding() == ["extract/10", "extract/11"]
+    cells = (await pipeline.grid("days=3&through=2027-03-12"))["extract"]
+    assert cells == [{"failed": 1}, {"failed": 1}, {"succeeded": 1}]
+    pipeline.failing = set()
+    await pipeline.repair("extract", since="2027-03-11", until="2027-03-12")
+    assert pipeline.done == ["extract/11"]
+
+
+async def test_a_move_to_a_time_that_has_passed_runs_the_day_at_once(pipeline, extract):
+    warnings = await pipeline.edit("extract", schedule="0 6 * * *")
+    assert "the next run is for 2027-03-10, and starts now" in warnings
+    pipeline.run_until("12 20:00")
+    assert pipeline.done == days(9, 10, 11, jobs=ALONE)
+
+
+@pytest.mark.parametrize("is_disabled_meanwhile", [False, True])
+async def test_a_move_to_later_in_the_day_does_not_repeat_it(
+    pipeline, extract, is_disabled_meanwhile
+):
+    pipeline.run_until("11 19:00")
+    await pipeline.edit("extract", enabled=not is_disabled_meanwhile)
+    await pipeline.edit("extract", schedule="0 22 * * *")
+    await pipeline.edit("extract", enabled=True)
+    pipeline.run_until("12 23:00")
+    assert pipeline.done == days(9, 10, 11, jobs=ALONE)
+
+
+@pytest.mark.parametrize("zone", ["Pacific/Auckland", "America/Los_Angeles"])
+async def test_another_time_zone_keeps_every_date(pipeline, extract, zone):
+    pipeline.failing = {"extract/10"}
+    pipeline.run_until("11 19:00")
+    await pipeline.edit("extract", timezone=zone)
+    pipeline.run_until("15 03:00")
+    assert pipeline.done == days(9, 11, 12, 13, jobs=ALONE)
+    assert await pipeline.outstanding() == ["extract/10"]
+    cells = (await pipeline.grid("days=5&through=2027-03-13"))["extract"]
+    assert cells == [{"succeeded": 1}, {"failed": 1}, *[{"succeeded": 1}] * 3]
+    pipeline.failing = set()
+    await pipeline.repair("extract", since="2027-03-09", which="incomplete")
+    assert pipeline.done == ["extract/10"]
+
+
+async def test_without_covers_a_dropped_day_is_missed_and_a_doubled_one_announced(pipeline):
+    await pipeline.add("export", "5 18 * * *")
+    pipeline.run_until("11 08:00")
+    assert "--date 2027-03-11" in await pipeline.edit("export", schedule="0 6 * * *")
+    assert await pipeline.outstanding() == ["export/11"]
+    await pipeline.repair("export")
+    assert pipeline.done == ["export/11"]
+    pipeline.run_until("12 08:00")
+    assert "runs again at 12:05" in await pipeline.edit("export", schedule="5 12 * * *")
+
+
+async def test_a_day_needs_all_of_its_hours(pipeline):
+    pipeline.run_until("10 23:30")
+    await pipeline.add_periods("hourly", "5 * * * *", covers="previous-hour")
+    pipeline.run_until("11 07:00")
+    await pipeline.add_periods("daily", "0 6 * * *", covers="previous-day", dependencies=["hourly"])
+    await pipeline.add_periods("sum", covers="previous-day", dependencies=["hourly"])
+    pipeline.failing = {"hourly/12T00:00:00Z", "hourly/13T23:00:00Z"}
+    pipeline.run_until("12 00:04")
+    assert "sum/11" not in pipeline.done
+    pipeline.run_until("15 07:00")
+    assert [each for each in pipeline.done if "hourly" not in each] == days(
+        11, 14, jobs=("sum", "daily")
+    )
+    pipeline.failing = set()
+    await pipeline.repair("hourly", downstream=True, until="2027-03-13")
+    assert pipeline.done == ["hourly/12T00:00:00Z", "sum/12", "daily/12"]
+
+
+async def test_a_dependent_waits_for_its_day_if_the_upstream_moves_behind_it(pipeline):
+    await pipeline.add_periods("feed", "0 6 * * *", covers="previous-day")
+    await pipeline.add_periods("use", "5 6 * * *", covers="previous-day", dependencies=["feed"])
+    await pipeline.edit("feed", schedule="0 12 * * *")
+    pipeline.run_until("12 13:00")
+    assert pipeline.done == days(10, 11, jobs=("feed", "use"))
+
+
+async def test_without_covers_moving_an_upstream_behind_its_dependent_warns(pipeline):
+    await pipeline.add("feed", "0 6 * * *")
+    await pipeline.add("use", "5 6 * * *", dependencies=["feed"])
+    assert "use: feed is due 55m after" in await pipeline.edit("feed", schedule="0 7 * * *")
+    assert "every_fire_time" in await pipeline.edit("feed", schedule="@hourly")
+
+
+async def test_a_month_is_known_by_its_first_day(pipeline):
+    await pipeline.add_periods("close", "0 2 11 * *", covers="previous-month")
+    pipeline.run_until("12 09:00")
+    assert pipeline.done == ["close/2027-02-01"]
+    cells = (await pipeline.grid("days=2&through=2027-02-02"))["close"]
+    assert cells == [{"succeeded": 1}, {}]
+
+
+async def test_one_date_runs_with_the_upstream_results_of_that_date(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    await pipeline.add("load", None, "run.upstream.extract.outputs.file", dependencies=["extract"])
+    (blocked,) = (await pipeline.run_date("load", "03"))["left_out"]
+    assert blocked["code"] == "blocked"
+    for day in ("03", "04"):
+        await pipeline.run_date("extract", day)
+    await pipeline.run_date("load", "03")
+    assert pipeline.done == ["load/extract_03"]
+
+
+@pytest.mark.parametrize(
+    ("schedule", "covers", "day", "expected"),
+    [
+        ("0 2 * * *", "previous-day", "10", "not due yet"),
+        ("0 2 * * *", "previous-day", "20", "the nearest date that has one is 2027-03-09"),
+        ("0 2 * * 1", "previous-week", "03", "the nearest date that has one is 2027-03-01"),
+        ("@manually", "day", "03", "has no schedule"),
+    ],
+)
+async def test_a_date_without_a_period_is_refused(pipeline, schedule, covers, day, expected):
+    await pipeline.add_periods("job", schedule, covers=covers)
+    selection = [{"job": "job", "at": f"2027-03-{day}"}]
+    request = {"selection": selection, "which": "all", "needs_work": True}
+    assert expected in str(await pipeline.call("repairs", request, status=400))
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({"covers": "yesterday"}, "previous-day"),
+        ({"covers": "day", "schedule": "0 2,14 * * *"}, "fires more than once for one day"),
+        ({"covers": "previous-month"}, "fires once per month"),
+    ],
+)
+async def test_a_period_that_cannot_work_is_refused(pipeline, fields, expected):
+    document = {"name": "job", "schedule": "@daily", "url": "https://target.test/"} | fields
+    assert expected in str(await pipeline.call("jobs", document, status=400))
