@@ -18,6 +18,7 @@ from app.writes.policies import REQUEST_WARNINGS, Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
+from app.writes.renames import check_not_renamed, with_renamed_dependents
 from app.writes.selectors import scoped_job, warn_about_reach
 from engine.core import limits
 from engine.core.clock import Clock
@@ -246,11 +247,12 @@ class Jobs:
                 secret_holders=holders,
             )
             command = self._with_handover(command, present, is_move=is_move)
-            followers = tuple(
-                self._follower_edit(follower, new, is_move=is_move)
-                for follower, new in changed_followers(self._view, present, spec)
+            changes = changed_followers(self._view, present, spec)
+            derived = tuple(
+                self._derived_edit(dependent, new, is_move=is_move)
+                for dependent, new in with_renamed_dependents(self._view, present, spec, changes)
             )
-            return structs.replace(command, followers=followers)
+            return structs.replace(command, derived=derived)
 
         if dry_run:
             self._proposer.check(await asyncio.to_thread(edit), actor)
@@ -298,13 +300,15 @@ class Jobs:
             return structs.replace(command, handover=handover)
         return structs.replace(command, handover=handover, superseded=None)
 
-    def _follower_edit(self, job: Job, spec: JobSpec, *, is_move: bool) -> UpdateJob:
-        comment = "the schedule of an upstream job was edited"
+    def _derived_edit(self, job: Job, spec: JobSpec, *, is_move: bool) -> UpdateJob:
+        """Return the edit that gives a dependent the new name or fire times of its upstream."""
+        is_renamed = spec.depends_on != job.spec.depends_on
+        comment = f"an upstream job {'was renamed' if is_renamed else 'has a new schedule'}"
         command = self._timed_edit(job, spec, job.enabled, "an edit of its upstream job")
         command = structs.replace(command, if_version=job.version, comment=comment)
         token = REQUEST_WARNINGS.set(None)  # the caller may not be allowed to see this job
         try:
-            return self._with_handover(command, job, is_move=is_move)
+            return self._with_handover(command, job, is_move=is_move and not is_renamed)
         finally:
             REQUEST_WARNINGS.reset(token)
 
@@ -465,6 +469,7 @@ class Jobs:
             document = documents[position]
             try:
                 spec, enabled = self._parser.parse(document)
+                check_not_renamed(self._view, document)
                 spec = resolved_follower(self._view, spec, document, unsaved=unsaved)
                 if shared:
                     identity = shared[position]

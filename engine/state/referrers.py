@@ -144,6 +144,7 @@ def reject_in_use(
     rules: Rules,
     deleted_with: Collection[str] = (),
     is_visible: Callable[[Job | Resource], bool] | None = None,
+    updated: Collection[JobId] = (),
 ) -> Rejected | None:
     """Reject the deletion, rename or move of a job or resource that something still needs.
 
@@ -154,11 +155,12 @@ def reject_in_use(
         deleted_with: the IDs and keys of referrers that do not count. Dependencies always do.
         is_visible: returns whether the rejection may name a referrer. By default, it names those in
             the target's namespace, because that team can read the audit record.
+        updated: the dependents that get the new name in the same entry.
     """
     uses = [
         use
         for use in blocking_uses(state, target, rules)
-        if use.verb == _WAITS or identity_of(use.referrer) not in deleted_with
+        if identity_of(use.referrer) not in (updated if use.verb == _WAITS else deleted_with)
     ]
     if not uses:
         return None

@@ -25,6 +25,7 @@ from app.features.gitops.removal import remove
 from app.features.gitops.sync_warnings import with_warnings
 from app.writes.gate import Gate
 from app.writes.refused import Refused
+from app.writes.renames import job_for
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
@@ -237,7 +238,23 @@ class GitOpsController:
                     jobs=[job.name for job in jobs],
                 ),
             )
+
+        async def update(thing: CommitDocument, ref: str = "") -> None:
+            edit = self._gate.jobs.update(
+                ref or thing.name,
+                thing.as_job(),
+                actor=actor,
+                request_id=new_request_id(),
+                comment=FROM_GIT,
+            )
+            await do([thing], edit)
+
         new = [definition for definition in jobs if view.job(definition.name) is None]
+        renamed = [definition for definition in new if job_for(view, definition.document)]
+        for definition in _referenced_first(renamed):  # a new job may depend on the new name
+            if job := job_for(view, definition.document):
+                await update(definition, job.id)
+        new = [definition for definition in new if definition.key not in applied]
         if len(new) > CREATE_BATCH_SIZE:
             new = await asyncio.to_thread(_referenced_first, new)
         for first in range(0, len(new), CREATE_BATCH_SIZE):
@@ -248,16 +265,6 @@ class GitOpsController:
                 self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
             )
         at_once, conflicting = asyncio.Semaphore(MAX_CONCURRENT_UPDATES), list[CommitDocument]()
-
-        async def update(thing: CommitDocument) -> None:
-            edit = self._gate.jobs.update(
-                thing.name,
-                thing.as_job(),
-                actor=actor,
-                request_id=new_request_id(),
-                comment=FROM_GIT,
-            )
-            await do([thing], edit)
 
         async def try_update(definition: CommitDocument) -> None:
             async with at_once:

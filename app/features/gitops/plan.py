@@ -242,6 +242,12 @@ def is_switched(view: View, key: str, record: SyncedResource) -> bool:
     return _is_switched(live_resource(view, key), record)
 
 
+def _is_edited(live: Job | Resource, record: SyncedResource) -> bool:
+    if isinstance(live, Job):
+        return not live.is_unedited_since(record.version)
+    return live.version != record.version
+
+
 def _is_switched(live: Job | Resource | None, record: SyncedResource) -> bool:
     return isinstance(live, Job) and record.enabled not in (None, live.enabled)
 
@@ -252,7 +258,7 @@ def drifted(view: View, records: Mapping[str, SyncedResource]) -> list[str]:
         key
         for key, record in records.items()
         if (live := live_resource(view, key)) is None
-        or live.version != record.version
+        or _is_edited(live, record)
         or _is_switched(live, record)
     ]
 

@@ -9,6 +9,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import structs
 
+from app.writes.renames import job_for
 from app.api.merge import differing_fields
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
@@ -186,7 +187,7 @@ class _PreviewBuilder:
             await self._check_resources(resources, [job.name for job in jobs])
         waits = {}
         for source in jobs:
-            before = self._view.job(source.name)
+            before = job_for(self._view, source.document)
             after = await self._preview_job(source, before)
             if after is None:
                 continue

@@ -13,6 +13,7 @@ from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
@@ -77,11 +78,13 @@ def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) ->
 
 
 def _as_in_file(spec: JobSpec, original: Document, defaults: Defaults) -> JobSpec:
-    """Return a spec with its file's own values for the fields that an upgrade wrote."""
-    if not spec.set_by_upgrade:
+    """Return a spec with its file's own values for what an upgrade or its upstream wrote."""
+    if not (spec.set_by_upgrade or spec.follows_upstream):
         return spec
     is_workflow = original["kind"] == workflow_document.KIND
     own, _ = _parsed(workflow_document.as_job(original) if is_workflow else original, defaults)
+    if spec.follows_upstream and own.follows_upstream:
+        spec = structs.replace(with_timing_of(spec, own), covers=own.covers and spec.covers)
     values = {name: getattr(own, name) for name in spec.set_by_upgrade}
     return structs.replace(spec, **values, set_by_upgrade=())
 

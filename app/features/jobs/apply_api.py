@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final, cast
@@ -27,6 +28,7 @@ from app.features.jobs.documents import edit_effect, job_model
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
+from app.writes.renames import former_name, job_for
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
@@ -107,13 +109,26 @@ async def plan_job_changes(
     Raises:
         InvalidDocument: lists every problem of every document, with fields like `jobs[3].schedule`.
     """
-    live = [services.view.job(_name(document)) for document in given]
+    live = [job_for(services.view, document) for document in given]
     if None in live and not dry_run:  # catch up, in case another node just created them
         await services.gate.proposer.barrier()
-        live = [services.view.job(_name(document)) for document in given]
+        live = [job_for(services.view, document) for document in given]
+    _reject_reused_names(given, live, names)
     resulting = await _dry_run_all(services, given, live, names, actor)
     _reject_cycles(services, resulting, names)
     return live, resulting
+
+
+def _reject_reused_names(
+    given: Sequence[Document], live: Sequence[Job | None], names: Sequence[str]
+) -> None:
+    """Reject documents of which one renames the job that another defines or renames."""
+    counts = Counter(job.id for job in live if job)
+    for document, job, path in zip(given, live, names, strict=True):
+        if job and counts[job.id] > 1 and job.name != document.get("name"):
+            reason = f"{former_name(document)} is also meant by another document"
+            hint = "apply the rename first, and then reuse the name"
+            raise InvalidDocument([Problem(f"{path}.renamed_from", reason, hint)])
 
 
 def _reject_cycles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:
@@ -266,26 +281,7 @@ async def _write(
     actor: str,
     key: str,
 ) -> list[str]:
-    """Create the new jobs atomically, then update the changed ones. Return all job IDs."""
-    new = [index for index, before in enumerate(live) if before is None]
-    ids = [job.id for job in resulting]
-    if new:
-        created = await services.gate.jobs.create(
-            [job_documents[index] for index in new],
-            actor=actor,
-            request_id=sub_request_id(key, "new"),
-        )
-        created_ids = {(job.namespace, job.name): job.id for job in created}
-        for index in new:
-            name = resulting[index].namespace, resulting[index].name
-            if name not in created_ids:  # a repeated request finds the jobs that it created before
-                message = (
-                    f"the job that this request created as {'/'.join(name)} has since been renamed"
-                )
-                raise Refused("CONFLICT", message)
-            ids[index] = created_ids[name]
-    if services.gate.proposer.is_closed(key):  # a repeat: any differences are later edits
-        return ids
+    """Rename jobs, create the new ones atomically, and update the others. Return all job IDs."""
     at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
 
     async def update(document: Document, before: Job, after: Job) -> None:
@@ -305,11 +301,46 @@ async def _write(
         for document, before, after in zip(job_documents, live, resulting, strict=True)
         if before is not None and (after.version != before.version or repeats_secret(before, after))
     }
+    if services.gate.proposer.is_closed(key):  # a repeat: any differences are later edits
+        edits = {}
     waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in resulting}
-    free = [edit for name, edit in edits.items() if not waits[name]]
-    await asyncio.gather(*(update(*edit) for edit in free))
-    # Update each job after its dependencies, so none hits a cycle that another update removes.
-    for full_name in sort_by_dependencies(waits)[0]:
-        if waits[full_name] and full_name in edits:
-            await update(*edits[full_name])
+    # Each job is updated after its dependencies, so none hits a cycle that another update removes.
+    order = [name for name in sort_by_dependencies(waits)[0] if name in edits]
+    for name in order:  # a new job may depend on the new name
+        is_renamed = edits[name][1].name != edits[name][2].name
+        if is_renamed and all(map(services.view.job, waits[name])):
+            await update(*edits.pop(name))
+    ids = await _create(services, job_documents, live, resulting, actor, key)
+    await asyncio.gather(*(update(*edit) for name, edit in edits.items() if not waits[name]))
+    for name in order:
+        if waits[name] and name in edits:
+            await update(*edits[name])
+    return ids
+
+
+async def _create(
+    services: Services,
+    job_documents: Sequence[Document],
+    live: Sequence[Job | None],
+    resulting: Sequence[Job],
+    actor: str,
+    key: str,
+) -> list[str]:
+    """Create the jobs that do not exist yet, and return the IDs of all."""
+    new = [index for index, before in enumerate(live) if before is None]
+    ids = [job.id for job in resulting]
+    if not new:
+        return ids
+    created = await services.gate.jobs.create(
+        [job_documents[index] for index in new], actor=actor, request_id=sub_request_id(key, "new")
+    )
+    created_ids = {(job.namespace, job.name): job.id for job in created}
+    for index in new:
+        name = resulting[index].namespace, resulting[index].name
+        if name not in created_ids:  # a repeated request finds the jobs that it created before
+            message = (
+                f"the job that this request created as {'/'.join(name)} has since been renamed"
+            )
+            raise Refused("CONFLICT", message)
+        ids[index] = created_ids[name]
     return ids

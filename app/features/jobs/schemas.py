@@ -98,6 +98,8 @@ class JobDocument(ResponseModel):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[Annotated[str, Field(default="default")]]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[Annotated[str, Field(default="")]]
     """A free-text description."""
     schedule: NotRequired[str]

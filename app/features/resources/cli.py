@@ -131,6 +131,9 @@ def apply(
 def _surplus_jobs(client: ApiClient, entries: list[FileDocument], host: str | None) -> list[str]:
     """Return the jobs to prune, each before those that it refers to. Git prunes its own."""
     kept = {row["name"] for row in apply_all(client, entries, dry_run=True) if is_job(row)}
+    for document in (entry.document for entry in entries if is_job(entry.document)):
+        if former := document.get("renamed_from"):
+            kept.add(reference({**document, "name": former}))
     jobs: list[Any] = [
         job
         for namespace in sorted({name.partition("/")[0] for name in kept})

@@ -206,6 +206,9 @@ def parse_job(
     if spec.pause_after_failures and spec.runs_elsewhere:
         reason = "a pause cannot stop a job that runs elsewhere"
         reader.add_problem("pause_after_failures", reason, "remove it")
+    if (former := reader.text("renamed_from")) and not NAME.match(former):
+        hint = "the job's former name, without its namespace"
+        reader.add_problem("renamed_from", f"{shown(former)} is not a name", hint)
     _check_defaulted(reader)
     enabled = reader.flag("enabled", stored.enabled if stored else False)
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))

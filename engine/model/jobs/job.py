@@ -556,6 +556,10 @@ class Job(Value, frozen=True, kw_only=True):
     derived_versions: int = 0
     """How many of the latest versions only follow from edits of upstream jobs."""
 
+    def is_unedited_since(self, version: int) -> bool:
+        """Return whether a version is current, apart from what edits of upstream jobs changed."""
+        return self.version - self.derived_versions <= version <= self.version
+
     @property
     def dates(self) -> Dates:
         """The mapping between the job's fire times and the dates of their work."""

@@ -125,7 +125,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         ping_key: if set, replaces the job's ping key.
         handover: if set, the edit moves fire times, and this takes the place of `next_us`.
         secret_holders: if set, replaces those of the job, even if nothing else changes.
-        followers: the edits of the jobs that take their fire times from this one.
+        derived: the edits that give dependents this job's new name or fire times.
     """
 
     ABOUT = "id"
@@ -147,7 +147,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     review: Review | None = None
     handover: Handover | None = None
     secret_holders: tuple[SecretHolder, ...] | None = None
-    followers: tuple[UpdateJob, ...] = ()
+    derived: tuple[UpdateJob, ...] = ()
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
@@ -307,6 +307,7 @@ class JobUpdated(Event, frozen=True, kw_only=True):
 
     `former` is also the previous version, but is only set if open runs still use it.
     `is_restored` means that a canary's rollback has brought back an earlier spec.
+    `kept_dependents` get the job's new name in the same entry.
     """
 
     KINDS = ("job_updated",)
@@ -319,6 +320,7 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     former: Job | None = None
     before: Job | None = None
     is_restored: bool = False
+    kept_dependents: tuple[JobId, ...] = ()
 
     def to_document(self, reading: EventContext) -> Document:
         description = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")

@@ -7,11 +7,11 @@ from collections.abc import Collection, Mapping, Sequence
 from engine.core.ids import JobId
 from engine.model.jobs.dependencies import FIELD, cycle_message, find_dependency_cycle
 from engine.model.jobs.dependencies import sort_by_dependencies as in_order
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job
 from engine.state.dependencies import job_id_by_name
 from engine.state.levels import rules_at
 from engine.state.messages import Rejected
-from engine.state.messages.jobs import NewJob
+from engine.state.messages.jobs import NewJob, UpdateJob
 from engine.state.referrers import reject_in_use
 from engine.state.rules.registry import Context
 from engine.state.state import State, full_name
@@ -31,13 +31,20 @@ def sort_by_dependencies(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJo
     return refusal or (_reject_cycle(circle) if circle else [named[name] for name in order])
 
 
+def renamed_dependents(command: UpdateJob) -> tuple[JobId, ...]:
+    """Return the jobs that an edit also changes, and that then depend on the edited job's name."""
+    name = full_name(command.spec.namespace, command.spec.name)
+    return tuple(edit.id for edit in command.derived if name in edit.spec.depends_on)
+
+
 def reject_broken_dependencies(
-    state: State, job: Job, spec: JobSpec, context: Context
+    state: State, job: Job, command: UpdateJob, context: Context
 ) -> Rejected | None:
     """Reject an edit that would break a reference to the job, or add a broken dependency."""
+    spec = command.spec
     name = full_name(spec.namespace, spec.name)
     if name != full_name(job.namespace, job.name) and (
-        refusal := reject_if_referenced(state, job, context)
+        refusal := reject_if_referenced(state, job, context, updated=renamed_dependents(command))
     ):
         return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:
@@ -49,6 +56,8 @@ def reject_broken_dependencies(
     if refusal := _reject_missing(state, waits):
         return refusal
 
+    waits |= {full_name(e.spec.namespace, e.spec.name): e.spec.depends_on for e in command.derived}
+
     def existing(job_name: str) -> tuple[str, ...]:
         upstream = state.jobs.get(job_id_by_name(state, job_name))  # a suspended job may lack one
         return upstream.spec.depends_on if upstream else ()
@@ -58,16 +67,20 @@ def reject_broken_dependencies(
 
 
 def reject_if_referenced(
-    state: State, job: Job, context: Context, deleted_with: Collection[JobId] = ()
+    state: State,
+    job: Job,
+    context: Context,
+    deleted_with: Collection[JobId] = (),
+    updated: Collection[JobId] = (),
 ) -> Rejected | None:
     """Reject the deletion or renaming of a job that a dependency, step or trigger refers to.
 
-    The steps of the workflows in `deleted_with` do not count.
+    The steps of the workflows in `deleted_with` do not count, nor do the dependencies of `updated`.
     """
     # Changes from other regions arrive in any order and have to converge, so for them only
     # dependencies count, as they did at level 3.
     rules = rules_at(3) if context.is_replicated else context.rules
-    return reject_in_use(state, job, rules, deleted_with)
+    return reject_in_use(state, job, rules, deleted_with, updated=updated)
 
 
 def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from msgspec import structs
 
 from engine.core.ids import JobId
@@ -52,9 +54,11 @@ def remove_dependencies(state: State, job: Job) -> None:
         _unfollow(state, job.id, job_id_by_name(state, name))
 
 
-def release_dependents(state: State, job_id: JobId) -> None:
+def release_dependents(state: State, job_id: JobId, kept: Sequence[JobId] = ()) -> None:
     """Unregister the suspended jobs that still depend on a job that was deleted or renamed."""
-    if state.awaited.users.pop(job_id, None):
+    if kept:
+        state.awaited.users[job_id] = dict.fromkeys(kept)
+    elif state.awaited.users.pop(job_id, None):
         end_timeline(state, job_id)
         recheck_dependents(state, job_id)
 

@@ -37,6 +37,7 @@ from engine.state.rules.calendars import record_missed
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
     reject_if_referenced,
+    renamed_dependents,
     sort_by_dependencies,
 )
 from engine.state.rules.dependency_tracking import (
@@ -211,8 +212,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     job = state.jobs.get(command.id)
     if job is None:
         return job_not_found(command.id)
-    written_versions = range(job.version - job.derived_versions, job.version + 1)
-    if command.if_version is not None and command.if_version not in written_versions:
+    if command.if_version is not None and not job.is_unedited_since(command.if_version):
         message = f"the job is at version {job.version}, not {command.if_version}"
         return Rejected(
             code="CONFLICT",
@@ -225,7 +225,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     refusal = _reject_stale_calendar(state, command.spec.calendar, command.by_calendar)
     refusal = refusal or _reject_stale_approval(job, command.review)
     refusal = refusal or reject_missing_references(state, command.spec)
-    refusal = refusal or reject_broken_dependencies(state, job, command.spec, context)
+    refusal = refusal or reject_broken_dependencies(state, job, command, context)
     if command.spec.namespace != job.namespace:
         refusal = refusal or reject_over_job_quota(state, [command.spec])
     if refusal:
@@ -246,7 +246,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         return Accepted(value=job.version)
     refusal = _reject_canary_conflict(state, job, command)
     refusal = refusal or _reject_stale_fire_times(state, job, command, context)
-    if refusal := refusal or _reject_stale_followers(state, command, context):
+    if refusal := refusal or _reject_stale_dependents(state, command, context):
         return refusal
     changed = structs.replace(
         _next_version(state, job, command, context),
@@ -271,13 +271,13 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         )
         yield CanaryBegan(job=changed, canary=canary)
     yield from _cancel_outdated_backfills(state, job, changed, context)
-    for edit in command.followers:
-        yield from _update_follower(state, edit, context)
+    for edit in command.derived:
+        yield from _update_dependent(state, edit, context)
     return Accepted(value=changed.version)
 
 
-def _update_follower(state: State, edit: UpdateJob, context: Context) -> Iterator[Event]:
-    """Save a follower's new fire times. It keeps its owner and its approval."""
+def _update_dependent(state: State, edit: UpdateJob, context: Context) -> Iterator[Event]:
+    """Save what follows for a dependent from an edit. It keeps its owner and its approval."""
     job = state.jobs[edit.id]
     changed = structs.replace(
         _next_version(state, job, edit, context),
@@ -307,11 +307,11 @@ def _reject_stale_fire_times(
     return reject_past_next_fire(command.next_us, context.at) if command.enabled else None
 
 
-def _reject_stale_followers(state: State, command: UpdateJob, context: Context) -> Rejected | None:
-    for edit in command.followers:
+def _reject_stale_dependents(state: State, command: UpdateJob, context: Context) -> Rejected | None:
+    for edit in command.derived:
         job = state.jobs.get(edit.id)
         if job is None or (job.version, job.enabled) != (edit.if_version, edit.enabled):
-            message = "a job that follows it was edited meanwhile"
+            message = "a job that depends on it was edited meanwhile"
             return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
         refusal = _reject_canary_conflict(state, job, edit)
         refusal = refusal or _reject_stale_calendar(state, edit.spec.calendar, edit.by_calendar)
@@ -371,6 +371,7 @@ def _save_version(
         comment=command.comment,
         former=former,
         before=job,
+        kept_dependents=renamed_dependents(command),
     )
     cause = "calendar" if job.spec.timing == changed.spec.timing else "schedule"
     yield from record_missed(state, changed, command.handover, cause)
@@ -451,7 +452,7 @@ def updated(state: State, event: JobUpdated) -> None:
     requeue_waiting_runs(state, job, old)
     update_deleted_approvers(state, event, old)
     if _is_renamed(old, job):
-        release_dependents(state, job.id)
+        release_dependents(state, job.id, event.kept_dependents)
     if job.spec.dependencies != old.spec.dependencies:
         follow(state, job, old)
 
