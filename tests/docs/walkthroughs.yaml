@@ -170,6 +170,9 @@ scheduling/dependencies:
 scheduling/pauses:
   setup: job default/nightly-backup
   replace: {pau_0f3c...: $(last 'pau_\w+'), "2027-03-27": $(date -d tomorrow +%F)}
+scheduling/periods:
+  setup: job default/hourly-load
+  replace: {"2026-12-30": $(date -ud '3 days ago' +%F)}
 scheduling/repairing-runs:
   setup: job default/extract && STATUS=503 job default/report && run default/report
   replace: {exe_1f3a: $(last 'exe_\w+')}

@@ -178,6 +178,15 @@ def test_request_headers_identify_the_run(bench: Bench, target: str) -> None:
     assert steps == ["schedule", "prepare", "request", "response", "complete"]
 
 
+def test_request_headers_name_the_period_that_the_job_covers(bench: Bench, target: str) -> None:
+    timing = {"schedule": "@daily", "timezone": "Asia/Tokyo", "covers": "previous-day"}
+    bench.one(webhook={"url": f"{target}/x"}, scheduled_us=1_798_765_200_000_000, **timing)
+    headers = Handler.seen[0]["headers"]
+    assert headers["X-Chronos-Date"] == "2026-12-31"
+    assert headers["X-Chronos-Period-Start"] == "2026-12-30T15:00:00Z"
+    assert headers["X-Chronos-Period-End"] == "2026-12-31T15:00:00Z"
+
+
 @pytest.mark.parametrize(
     ("path", "codes", "outcome"),
     [

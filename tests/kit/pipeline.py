@@ -15,6 +15,7 @@ from engine.model.runs.report import AttemptReport
 from engine.scheduler.backfills import plan_backfills
 from engine.scheduler.planner import plan
 from engine.scheduler.redrives import plan_redrives
+from engine.scheduler.workflows import plan_workflows
 from engine.state.messages import Accepted
 from engine.state.messages.executions import RecordExecutions
 from engine.state.messages.repairs import AdvanceRepair
@@ -33,13 +34,14 @@ def at(time):
 class Pipeline:
     """`done` and `failing` have requests as `JOB/DAY`. Those in `slow` get no response yet.
 
-    `unanswered` maps requests to the outcome with which their attempt ends instead.
+    `unanswered` maps requests to the outcome with which their attempt ends instead. Without
+    `responds`, no request gets a response.
     """
 
     def __init__(self, door, client):
         self.door, self.client, self.view = door, client, door.store.view
         self.done, self.failing, self.slow = [], set(), set()
-        self.unanswered = {}
+        self.unanswered, self.responds = {}, True
         self._leads_since = 0
         self._events = 0
         door.store.subscribe(self._count_events)
@@ -170,7 +172,12 @@ class Pipeline:
         for key in view.running_repairs():
             if view.can_advance(key, now):
                 yield AdvanceRepair(epoch=epoch, id=key)
-        for run in view.open_executions():
+        flows = [run.id for run in view.open_executions() if view.flow(run.id)]
+        if not (steps := plan_workflows(view, flows, epoch=epoch, now=now)).is_empty:
+            yield steps.command
+        for run in view.open_executions() if self.responds else ():
+            if view.job_of(run).spec.is_workflow:
+                continue
             url = job_with_change(view.job_of(run), run.change).spec.url
             request = unquote(url).removeprefix(TARGET).replace("2027-03-", "")
             if run.status == "running" and request not in self.slow:

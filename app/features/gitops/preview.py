@@ -9,7 +9,6 @@ from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import structs
 
-from app.writes.renames import job_for
 from app.api.merge import differing_fields
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
@@ -19,6 +18,7 @@ from app.features.gitops.plan import CommitDocument, Plan, known_files, plan_syn
 from app.writes.gate import Gate
 from app.writes.policies import REQUEST_WARNINGS
 from app.writes.refused import Refused
+from app.writes.renames import job_for
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, new_request_id
@@ -252,11 +252,12 @@ class _PreviewBuilder:
 
     def removals(self, keys: Iterable[str]) -> list[Change]:
         """Return a removal change for each existing resource that the commit no longer defines."""
-        changes = []
+        changes, updated = [], {before.id for before, _ in self.jobs.values() if before}
         for key in keys:
             kind, _, name = key.partition("/")
             job = self._view.job(name) if kind == JOB else None
-            if version_of(self._view, key):
+            is_renamed = job is not None and job.id in updated
+            if version_of(self._view, key) and not is_renamed:
                 changes.append(Change(key, REMOVED, fires_before=self._fires(job) if job else 0))
         return changes
 

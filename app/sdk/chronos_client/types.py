@@ -3138,6 +3138,8 @@ class EditedJob(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
@@ -4655,6 +4657,8 @@ class Job(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
@@ -4843,6 +4847,8 @@ class JobDocument(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: NotRequired[str]
@@ -4987,6 +4993,7 @@ class JobDocumentPatch(TypedDict):
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
+    renamed_from: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
     covers: NotRequired[
@@ -5080,6 +5087,8 @@ class JobOptions(TypedDict):
 
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     covers: NotRequired[
@@ -5686,6 +5695,8 @@ class ListedJob(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
@@ -12344,6 +12355,8 @@ class Workflow(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: str
@@ -12530,6 +12543,8 @@ class WorkflowDocument(TypedDict):
     """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
+    renamed_from: NotRequired[str]
+    """The job's former name. Applying the document renames that job, if it still exists."""
     description: NotRequired[str]
     """A free-text description."""
     schedule: NotRequired[str]
@@ -12691,6 +12706,7 @@ class WorkflowDocumentPatch(TypedDict):
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
+    renamed_from: NotRequired[str | None]
     description: NotRequired[str | None]
     schedule: NotRequired[str | None]
     covers: NotRequired[

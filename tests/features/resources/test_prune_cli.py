@@ -17,3 +17,11 @@ def test_pruning_leaves_the_jobs_that_git_manages(run, served_door):
     pruned = run("apply", "-f", "-", "--prune", "--yes", stdin=JOB % "new")
     assert pruned.exit_code == 0, pruned.output
     assert {job.name for job in store.view.jobs()} == {"new", "synced"}
+
+
+def test_pruning_leaves_a_job_that_the_documents_rename(run, served_door):
+    run("apply", "-f", "-", stdin=JOB % "old")
+    (before,) = served_door.store.view.jobs()
+    pruned = run("apply", "-f", "-", "--prune", stdin=JOB % "new, renamed_from: old")
+    assert pruned.exit_code == 0, pruned.output
+    assert [(job.id, job.name) for job in served_door.store.view.jobs()] == [(before.id, "new")]

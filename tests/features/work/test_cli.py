@@ -2,7 +2,9 @@
 
 import json
 
+from engine.core.clock import rfc3339
 from engine.model.runs.execution import AttemptOutcome
+from engine.state.messages.repairs import AdvanceRepair
 
 JOB = {
     "name": "a",
@@ -31,3 +33,27 @@ def test_a_repair_is_previewed_confirmed_and_cancelled(run, served_door, tmp_pat
     (repair,) = json.loads(run("run", "repair", "list", "--output", "json").output)
     assert "1 cancelled" in run("run", "repair", "cancel", repair["id"]).output
     assert run("run", "repair", "get", repair["id"], "--follow").exit_code == 1
+
+
+def test_one_date_is_run_and_then_marked_as_wrong(run, served_door):
+    job = JOB | {"schedule": "@monthly", "covers": "previous-month"}
+    run("apply", "-f", "-", stdin=json.dumps(job))
+    refused = run("job", "run", "a", "--date", "2024-02-15")
+    assert refused.exit_code == 1
+    assert "the nearest date that has one is 2024-02-01" in refused.output
+
+    started = run("job", "run", "a", "--date", "2024-02-01")
+    assert started.exit_code == 0, started.output
+    store = served_door.store
+    (repair,) = store.view.repairs()
+    store.apply(AdvanceRepair(epoch=store.view.epoch, id=repair.id))
+    (execution,) = store.view.open_executions()
+    assert rfc3339(execution.scheduled_us) == "2024-03-01T00:00:00Z"
+    served_door.begin(execution.id)
+    served_door.finish(execution.id, AttemptOutcome.SUCCESS)
+
+    assert "needs --date" in run("repair", "a", "--mark-wrong", "--note", "empty").output
+    options = ("--mark-wrong", "--note", "empty", "--yes", "--no-wait")
+    assert run("repair", "a", "--date", "2024-02-01", *options).exit_code == 0
+    store.apply(AdvanceRepair(epoch=store.view.epoch, id=store.view.repairs()[-1].id))
+    assert "out of date" in run("run", "outstanding", "--since", "2024-02-01").output

@@ -1,8 +1,10 @@
 """A repair finishes one day of a chain before the next, unless its options say otherwise."""
 
+from itertools import pairwise
+
 import pytest
 
-from tests.kit.pipeline import days
+from tests.kit.pipeline import TARGET, days
 
 
 @pytest.fixture
@@ -102,3 +104,18 @@ async def test_the_preview_marks_jobs_that_may_ignore_their_date(pipeline):
 async def test_an_option_without_effect_is_refused(pipeline, three_lost_days, options, expected):
     error = await pipeline.call("repairs", {"jobs": ["extract"]} | options, status=400)
     assert expected in str(error)
+
+
+async def test_a_workflow_can_be_repeated_from_a_step(pipeline):
+    nodes = {
+        step: {"type": "http", "config": {"url": TARGET + step + "/${{ run.period.date }}"}}
+        for step in ("extract", "load", "report")
+    }
+    edges = [{"source_node": before, "target_node": after} for before, after in pairwise(nodes)]
+    dispatch = {"type": "workflow", "workflow": {"nodes": nodes, "edges": edges}}
+    timing = {"schedule": "0 2 * * *", "covers": "previous-day", "enabled": True}
+    await pipeline.call("jobs", {"name": "nightly", "dispatch": dispatch} | timing)
+    pipeline.run_until("12 09:00")
+    assert pipeline.done == days(10, 11)
+    await pipeline.repair("nightly", which="all", since="2027-03-10", from_steps=["load"])
+    assert pipeline.done == days(10, 11, jobs=["load", "report"])
