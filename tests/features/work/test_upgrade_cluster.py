@@ -1,4 +1,4 @@
-"""A rolling upgrade from release 0.1.3 with outstanding work, which a repair then does."""
+"""Rolling upgrades with outstanding work, an open repair and an open backfill."""
 
 from collections import Counter
 
@@ -116,6 +116,14 @@ def repair_across_a_failover(nodes, sink):
     sink.arrivals.clear()
 
 
+def upgrade(nodes):
+    for node in nodes.nodes:
+        assert node.stop() == 0
+        node.source = ROOT
+        wait_until_caught_up(nodes, node.start())
+    wait_for(lambda: all(node.status()["cluster_level"] == LEVEL for node in nodes.nodes))
+
+
 def test_outstanding_work_is_neither_lost_nor_repeated(tmp_path):
     release = check_out("0.1.3", tmp_path / "release")
     with target() as sink, stepped_cluster(tmp_path, 3, release) as nodes:
@@ -123,11 +131,7 @@ def test_outstanding_work_is_neither_lost_nor_repeated(tmp_path):
         create_jobs(nodes, sink.url)
         fail_two_nights(nodes, sink)
 
-        for node in nodes.nodes:
-            assert node.stop() == 0
-            node.source = ROOT
-            wait_until_caught_up(nodes, node.start())
-        wait_for(lambda: all(node.status()["cluster_level"] == LEVEL for node in nodes.nodes))
+        upgrade(nodes)
         for node in nodes.nodes:
             check_outstanding_work(node)
         assert received(sink) == []
@@ -142,3 +146,37 @@ def test_outstanding_work_is_neither_lost_nor_repeated(tmp_path):
         nodes.step_to("13 01:59:55")
         wait_for_runs(nodes, "report", "success", 3)
         assert received(sink) == [*WAITING, "extract 13T02", "load 13T02", "report 13T02"]
+
+
+def test_an_open_repair_and_an_open_backfill_of_0_1_4_finish_after_the_upgrade(tmp_path):
+    release = check_out("0.1.4", tmp_path / "release")
+    nights = [f"{day:02}T02" for day in (8, 9, 10)]
+    with target() as sink, stepped_cluster(tmp_path, 3, release) as nodes:
+        wait_for(lambda: all(node.status()["cluster_level"] == 6 for node in nodes.nodes))
+        for name, fields in {"extract": {}, "load": {"dependencies": ["extract"]}}.items():
+            nodes.call("jobs", job(name, f"{sink.url}/{name}", schedule="0 2 * * *", **fields))
+        approval = {"type": "approval", "config": {"message": "Close the books?"}}
+        steps = {"sign": approval, "send": {"type": "http", "config": {"url": f"{sink.url}/close"}}}
+        close = {"name": "close", "schedule": "0 2 * * *", "edges": ["sign -> send"]}
+        nodes.call("workflows", close | {"nodes": steps, "enabled": True})
+
+        # A pause holds the repair halfway, and an approval the backfill.
+        pause = nodes.call("pauses", {"scope": "job:default/load"})["id"]
+        request = {"jobs": ["extract"], "since": "2027-03-08", "which": "all", "downstream": True}
+        repair = f"repairs/{nodes.call('repairs', request)['id']}"
+        wait_for(lambda: nodes.call(repair)["counts"] == {"succeeded": 3, "waiting": 3})
+        nodes.call("jobs/default/close/backfill", {"from": "2027-03-08T00:00:00Z", "which": "all"})
+        wait_for_runs(nodes, "close", "running")
+
+        upgrade(nodes)
+        nodes.leader().request("DELETE", f"/api/v1/pauses/{pause}")
+        wait_for(lambda: nodes.call(repair)["state"] == "succeeded")
+        for count in range(1, len(nights) + 1):
+            run = wait_for_runs(nodes, "close", "running")
+            run_path = f"workflows/default/close/runs/{run}"
+            wait_for(lambda path=run_path: "waiting" in str(nodes.call(path)), what="the approval")
+            nodes.call(f"{run_path}/nodes/sign/approve", {})
+            wait_for_runs(nodes, "close", "success", count)
+        jobs = ("extract", "load", "close")
+        assert received(sink) == [f"{name} {night}" for name in jobs for night in nights]
+        assert nodes.call("work?outstanding=true")["work"] == []
