@@ -6,13 +6,14 @@ import sys
 from base64 import b64decode
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Final, TypeVar
+from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypeVar
 
 import typer
 
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
-from app.sdk.chronos_client.errors import NotFound
+from app.features.logs.workflow_steps import WorkflowSteps
+from app.sdk.chronos_client.errors import Forbidden, NotFound
 from app.sdk.chronos_client.values import job_ref
 from app.sdk.chronos_client.waiting import OPEN, wait_until
 from engine.core.failure_text import failure_text
@@ -25,6 +26,7 @@ FOLLOW_OUTAGE_S: Final = 300.0
 """How long `--follow` waits for a cluster that does not respond."""
 WAIT: Final = "20s"
 PAGE_LINES: Final = 10_000
+WORKFLOW_METHOD: Final = "STEPS"
 _NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 T = TypeVar("T")
 
@@ -64,7 +66,8 @@ def logs(
 ) -> None:
     """Print the whole log of a run's command, or the response of its target.
 
-    With --follow, exits with code 1 if the run does not succeed.
+    For a workflow, prints the logs of its steps. With --follow, exits with code 1 if the run
+    does not succeed.
     """
     is_run = run.startswith("exe_")
     if (since or until) and (is_run or not grep or follow or attempt or tail):
@@ -73,46 +76,100 @@ def logs(
         if since or until:
             _search_job(client, run, grep, since, until)
             return
-        printer = _Printer(client, run if is_run else _latest_run(client, run), follow)
-        print_log = printer.print_bytes
-        if grep or timestamps:
-            print_log = partial(printer.print_lines, pattern=grep, timestamps=timestamps)
-        try:
-            first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
-        except NotFound as error:
-            if [detail.get("field") for detail in error.details] != ["path"]:
-                raise
-            if attempt or tail or grep or timestamps:
-                refuse("this node keeps no logs; upgrade it, or use no option but --follow")
-            has_output = printer.print_output()
-        else:
-            start = first["lines"][0] if tail and first["lines"] else None
-            number, has_output = first["attempt"], bool(first["size_bytes"])
-            if number:
-                print_log(number, start)
-            while follow and not attempt and printer.wait_for_attempt(number + 1):
-                number += 1
-                if number > 1:
-                    print_notice(f"attempt {number}:")
-                print_log(number, None)
-        ended = printer.call(partial(client.executions.read, printer.run))
+        options = _Options(follow, attempt, tail, grep, timestamps)
+        ended, has_output = _print_run(client, run if is_run else _latest_run(client, run), options)
     if ended["status"] in OPEN:
         if not (has_output or follow):
             print_notice("no output yet; to wait for it, add --follow")
-    elif ended["status"] != "success":
-        cause = failure_text(ended)
-        print_notice(f"{printer.run} {ended['status']}" + (f": {cause}" if cause else ""))
-        if follow:
-            raise typer.Exit(REFUSED)
+    elif ended["status"] != "success" and follow:
+        raise typer.Exit(REFUSED)
+
+
+class _Options(NamedTuple):
+    follow: bool
+    attempt: int | None
+    tail: int | None
+    grep: str
+    timestamps: bool
+
+
+def _print_run(
+    client: ApiClient, run_id: str, options: _Options, step: str = ""
+) -> tuple[types.ExecutionDetail, bool]:
+    """Print a run's logs and why it failed. Return the run, and whether anything was printed.
+
+    `step` is the name of the workflow step that the run belongs to, if that is being printed.
+    """
+    printer = _Printer(client, run_id, options.follow, ends_line=bool(step))
+    read = partial(client.executions.read, run_id)
+    run = printer.call(read)
+    if run["request"] and run["request"]["method"] == WORKFLOW_METHOD:
+        if options.attempt:
+            print_notice("--attempt is ignored for a workflow; use it with the ID of a step's run")
+        has_output = _print_steps(client, run, options._replace(attempt=None), step)
+    else:
+        has_output = _print_log(printer, options)
+    if run["status"] in OPEN:
+        run = printer.call(read)
+    if run["status"] not in (*OPEN, "success"):
+        cause = failure_text(run)
+        print_notice(f"{step or run_id} {run['status']}" + (f": {cause}" if cause else ""))
+    return run, has_output
+
+
+def _print_steps(
+    client: ApiClient, run: types.ExecutionDetail, options: _Options, parent: str
+) -> bool:
+    """Print the log of each step of a workflow run under a heading. Return whether it has any."""
+    steps, has_steps = WorkflowSteps(client, run["job_id"]), False
+    try:
+        follows = options.follow
+        for log in steps.follow(run["id"], FOLLOW_OUTAGE_S) if follows else steps.so_far(run["id"]):
+            name, has_steps = f"{parent}/{log.name}" if parent else log.name, True
+            typer.echo(f"==> {name}: {log.note or log.run} <==")
+            try:
+                if log.run:
+                    _print_run(client, log.run, options, name)
+            except (Forbidden, NotFound) as error:  # such as a job of another namespace
+                print_notice(f"the log of {name} cannot be read: {error}")
+    except NotFound as error:  # the workflow was deleted
+        print_notice(f"the steps of {run['id']} cannot be listed: {error}")
+    return has_steps
+
+
+def _print_log(printer: _Printer, options: _Options) -> bool:
+    """Print the log of a run that is not a workflow's, and return whether it had output."""
+    follow, attempt, tail, grep, timestamps = options
+    print_log = printer.print_bytes
+    if grep or timestamps:
+        print_log = partial(printer.print_lines, pattern=grep, timestamps=timestamps)
+    try:
+        first = printer.lines(attempt=attempt, start=-(tail or 1), limit=1)
+    except NotFound as error:
+        if [detail.get("field") for detail in error.details] != ["path"]:
+            raise
+        if attempt or tail or grep or timestamps:
+            refuse("this node keeps no logs; upgrade it, or use no option but --follow")
+        return printer.print_output()
+    start = first["lines"][0] if tail and first["lines"] else None
+    if number := first["attempt"]:
+        print_log(number, start)
+    while follow and not attempt and printer.wait_for_attempt(number + 1):
+        number += 1
+        if number > 1:
+            print_notice(f"attempt {number}:")
+        print_log(number, None)
+    return bool(first["size_bytes"])
 
 
 class _Printer:
     """Prints the logs of one run. While it follows the run, it outlasts outages of the cluster."""
 
-    def __init__(self, client: ApiClient, run: str, follows: bool):
+    def __init__(self, client: ApiClient, run: str, follows: bool, *, ends_line: bool):
         self._executions = client.executions
         self.run = run
         self._follows = follows
+        self._ends_line = ends_line
 
     def call(self, read: Callable[[], T]) -> T:
         return wait_until(read, outage_s=FOLLOW_OUTAGE_S) if self._follows else read()
@@ -174,7 +231,7 @@ class _Printer:
             waits = self._may_grow(part["state"])
             if offset >= part["size_bytes"] and not waits:
                 break
-        if last != b"\n" and (part["state"] == "excerpt" or sys.stdout.isatty()):
+        if last != b"\n" and (part["state"] == "excerpt" or self._ends_line or sys.stdout.isatty()):
             typer.echo()
         if part["notice"]:
             print_notice(part["notice"])

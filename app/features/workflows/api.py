@@ -40,6 +40,7 @@ from app.features.workflows.schemas import (
     WorkflowRuns,
     Workflows,
 )
+from app.features.workflows.step_runs import read_step_runs
 from app.node.services import Services
 from engine.core import limits
 from engine.model.jobs.document import job_document
@@ -217,11 +218,20 @@ async def list_workflow_runs(
 
 @router.get("/{ref:jobref}/runs/{run}", responses=errors(404))
 @needs("execution:read")
-async def read_workflow_run(request: Request, ref: str, run: str) -> Reply[WorkflowRun]:
+async def read_workflow_run(
+    request: Request,
+    ref: str,
+    run: str,
+    step_runs: Annotated[
+        bool, Query(description="Also list the run of each step and of each entry of a fan-out.")
+    ] = False,
+) -> Reply[WorkflowRun]:
     """Show a workflow run and the state of each of its steps."""
-    return fetched(
-        request, await run_document(services_of(request), find_workflow(request, ref, run), run)
-    )
+    services = services_of(request)
+    document = await run_document(services, find_workflow(request, ref, run), run)
+    if step_runs:
+        document["step_runs"] = await read_step_runs(services, run)
+    return fetched(request, document)
 
 
 @router.post(

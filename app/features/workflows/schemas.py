@@ -185,6 +185,15 @@ class Resume(ResponseModel):
     status: Status
 
 
+class StepRun(ResponseModel):
+    """The run of a workflow step, or of one entry of a fan-out."""
+
+    step: str
+    entry: int | None
+    """The index in the list of a fan-out, from 0."""
+    execution_id: str
+
+
 class WorkflowRun(ResponseModel):
     """A run of a workflow. It is also available as an ordinary execution."""
 
@@ -208,6 +217,8 @@ class WorkflowRun(ResponseModel):
     """Why an unfinished run is now running only its cleanup steps."""
     inputs: NotRequired[Annotated[dict[str, Any], Field(default={})]]
     node_states: NotRequired[Annotated[dict[str, NodeState], Field(default={})]]
+    step_runs: NotRequired[list[StepRun]]
+    """The runs of the steps, in the order in which they started. Only set if requested."""
 
 
 class WorkflowRuns(ResponseModel):
