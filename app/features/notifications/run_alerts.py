@@ -97,15 +97,17 @@ def _failure_group(event: ExecutionEnded) -> AlertGroup:
     target = job_server_name(job.spec) if run.attempt_started_us or run.awaits else ""
     if target and run.awaits:
         return outage_group(target)
-    if target and uses_shared_server(job.spec.protocol):
+    if target and uses_shared_server(job.spec.protocol) and not cause.is_false_condition:
         title, outage = f"{{jobs}} failed at {target}", outage_group(target).key
         if result and result.status_code in _TARGET_DOWN_CODES and not result.is_injected_failure:
             return AlertGroup(f"{outage}:{digest(cause.masked)}", title, outage)
         return AlertGroup(f"failed:{digest(target, cause.masked)}", title)
-    if cause.is_explained and not (result and result.outcome is AttemptOutcome.TIMEOUT):
+    has_timed_out = result is not None and result.outcome is AttemptOutcome.TIMEOUT
+    is_symptom = has_timed_out or cause.is_false_condition or not cause.is_explained
+    if not is_symptom:
         key = f"failed:{digest(cause.masked, *_SERVER.findall(cause.line))}"
         return AlertGroup(key, "{jobs} failed with the same cause")
-    # An exit status or a timeout suggests a common cause only if many jobs of one host have it.
+    # A symptom suggests a common cause only if many jobs of one host have it.
     key = f"failed:{digest(target or job.id, cause.masked)}"
     return AlertGroup(key, "{jobs} failed", is_presumed=True)
 

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
+from functools import reduce
 from http import HTTPStatus
-from typing import Any, Final
+from operator import getitem
+from typing import Any, Final, cast
 
 import msgspec
 
 from engine.model.expressions.errors import CelUnavailable, ExpressionError
 from engine.model.expressions.expression import Work, check, evaluate, referenced_paths
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
+from engine.model.runs.cause import FALSE_CONDITION
 from engine.model.runs.execution import WholeResponse
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.validation.reader import Reader, one_of
@@ -22,6 +26,8 @@ RESPONSE_NAMES: Final = ("response",)
 _NAMES: Final = (*RESPONSE_NAMES, "metrics", "outputs")
 _RESPONSE_FIELDS: Final = ("status", "headers", "body", "json")
 _STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*\"""")
+VALUES_SHOWN: Final = 5
+_SHORT_TEXT: Final = re.compile(r"[\w .:-]{0,40}")
 _WITHOUT_RESPONSE: Final = (
     *("kafka", "mqtt", "rabbitmq", "redis", "cloudrun"),
     *("notification", "report", HEARTBEAT, WORKFLOW),
@@ -70,14 +76,49 @@ def condition_error(
         name: outputs[name] if type(outputs.get(name)) is int else number
         for name, number in report.metrics.items()
     }
+    reported = {"metrics": metrics, "outputs": outputs}
     try:
-        reported = {"metrics": metrics, "outputs": outputs}
         value = response_value(condition, spec, status, response, reported)
     except ExpressionError as error:
         return f"the success condition cannot be evaluated: {error}"
     if not isinstance(value, bool):
         return f"the success condition must be true or false, but is {json.dumps(value):.60}"
-    return "" if value else f"the success condition is false: {condition}"
+    if value:
+        return ""
+    values = ", ".join(_values_read(spec, _variables(condition, spec, status, response) | reported))
+    return f"{FALSE_CONDITION}{condition}" + (f" ({values})" if values else "")
+
+
+def _values_read(spec: JobSpec, variables: dict[str, Any]) -> list[str]:
+    """Describe the values that a job's condition refers to, as far as an error may show them."""
+    described = {}
+    for path in referenced_paths(spec.success_condition, _NAMES):
+        try:
+            value = reduce(getitem, path, cast("Any", variables))
+        except (LookupError, TypeError):
+            continue
+        if _may_show(spec, path, value):
+            name = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in path)[1:]
+            described[name] = f"{name} is {json.dumps(value, ensure_ascii=False)}"
+    return [*described.values()][:VALUES_SHOWN]
+
+
+def _may_show(spec: JobSpec, path: Sequence[object], value: Any) -> bool:
+    """Return whether a value is simple, and neither a credential nor output that is not stored.
+
+    Texts are never cut or escaped, because redaction would no longer find a secret in them.
+    """
+    from engine.model.credentials.literal_secrets import literal_secrets  # rarely needed
+
+    if [*path] == ["response", "status"]:
+        return True
+    if spec.hides_output and path[0] != "metrics":
+        return False
+    is_number = value is None or isinstance(value, int | float)
+    is_json_field = [*path[:2]] == ["response", "json"]
+    is_short_text = is_json_field and isinstance(value, str) and _SHORT_TEXT.fullmatch(value)
+    is_credential = any(any(literal_secrets({str(key): value})) for key in path)
+    return bool(is_number or is_short_text) and not is_credential
 
 
 def response_value(
@@ -88,18 +129,23 @@ def response_value(
     Raises:
         ExpressionError: it cannot be evaluated.
     """
+    known = _variables(text, spec, status, response) | variables
+    try:
+        with Work(spec.namespace):
+            return evaluate(text, known, tuple(known))
+    except (ExpressionError, CelUnavailable) as error:
+        note = "; the response is not JSON" if known["response"].get("json", "") is None else ""
+        raise ExpressionError(f"{error}{note}") from None
+
+
+def _variables(text: str, spec: JobSpec, status: int, response: WholeResponse) -> dict[str, Any]:
+    """Return the variable `response`, with the fields that an expression may read."""
     if spec.calls_a_url:
         status = status or HTTPStatus.OK.value  # a callback has no status of its own
     content, missing = _content(response, _used_fields(text))
     if missing:
         raise ExpressionError(f"the response {missing}")
-    known = {"response": {"status": status, "headers": response.headers, **content}, **variables}
-    try:
-        with Work(spec.namespace):
-            return evaluate(text, known, tuple(known))
-    except (ExpressionError, CelUnavailable) as error:
-        note = "; the response is not JSON" if content.get("json", "") is None else ""
-        raise ExpressionError(f"{error}{note}") from None
+    return {"response": {"status": status, "headers": response.headers, **content}}
 
 
 def reads_body(spec: JobSpec) -> bool:

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 LOG_METHODS: Final = ("RUN", "PING")
 """The request methods of commands and heartbeats, whose response is the excerpt of a log."""
 CAUSE_CHARS_MAX: Final = 300
+FALSE_CONDITION: Final = "the success condition is false: "
+"""How the error of an attempt that does not meet its success condition starts."""
 _HTTP_STATUS: Final = re.compile(r"HTTP \d+")
 _UNEXPLAINED: Final = re.compile(r"exit status \d+(?:$|; the sandbox)|it reported a failure")
 _PROGRAM_NAME: Final = re.compile(r"^(?:psql|pg_\w+): (?=error: )")
@@ -44,6 +46,11 @@ class Cause(NamedTuple):
     def is_explained(self) -> bool:
         """Whether the cause says more than that a program failed."""
         return not _UNEXPLAINED.match(self.line)
+
+    @property
+    def is_false_condition(self) -> bool:
+        """Whether a success condition was false, which unrelated jobs can have in common."""
+        return self.line.startswith(FALSE_CONDITION)
 
 
 def cause_of(result: AttemptResult, method: str) -> Cause:

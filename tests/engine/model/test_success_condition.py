@@ -6,6 +6,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.success_condition import condition_error
 from engine.model.runs.execution import WholeResponse
+from engine.model.runs.report import AttemptReport
 from engine.model.workflows.step_output import TOO_LARGE
 from engine.state.features import level_needed_by
 
@@ -57,3 +58,27 @@ def test_a_condition_needs_level_5():
     step = {"type": "http", "config": HTTP, "success_condition": "true"}
     for job in (spec("true"), spec("", "workflow", {"nodes": {"a": step}})):
         assert level_needed_by(job)[0] == 5
+
+
+@pytest.mark.parametrize(
+    ("condition", "values"),
+    [
+        ("metrics.rows > 0 || metrics.rows < 0", " (metrics.rows is 0)"),
+        (
+            "response.status == 201 && response.json.items[0].state == 'done'",
+            ' (response.status is 200, response.json.items[0].state is "queued")',
+        ),
+        ("has(response.json.absent) && size(response.json.items) > 1", ""),
+        ("response.json.password == 'a' && outputs.code == 'b' && response.body == ''", ""),
+    ],
+)
+def test_a_false_condition_shows_the_simple_values_that_it_read(condition, values):
+    response = WholeResponse(body='{"items": [{"state": "queued"}], "password": "canary"}')
+    report = AttemptReport(outputs={"rows": "0", "code": "canary"}, metrics={"rows": 0.0})
+    error = condition_error(spec(condition), 200, response, report)
+    assert error == f"the success condition is false: {condition}{values}"
+
+
+def test_a_false_condition_shows_no_output_that_the_job_does_not_store():
+    job = spec("response.json.name == ''", "command", {"run": "load", "output": 0})
+    assert "Ann" not in condition_error(job, 0, WholeResponse(body='{"name": "Ann"}'))

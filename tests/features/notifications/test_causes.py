@@ -58,6 +58,15 @@ def test_an_exit_status_is_no_common_cause():
     assert settle(story) == OPENED * 6
 
 
+@pytest.mark.parametrize("target", [COMMAND, {}])
+def test_a_false_success_condition_is_no_common_cause(target):
+    story = NotifierScenario("a", "b", **target)
+    for name in "ab":
+        story.run(name, 400, error="the success condition is false: metrics.rows > 0")
+    settle(story)
+    assert open_titles(story) == ["a failed", "b failed"]
+
+
 def test_warnings_are_reported_only_by_a_rule_that_lists_them():
     story = NotifierScenario("a")
     story.run("a", report=WARNED)
