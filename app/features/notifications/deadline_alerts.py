@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from app.features.notifications.alerts import (
     Alert,
     AlertGroup,
     job_alert,
+    name_of,
     open_alerts,
 )
+from app.features.notifications.blocking_failures import blocking_failure
 from app.features.notifications.excerpts import HISTORY_WAIT_S
 from app.features.notifications.rules import Rule, deadlines
 from engine.core.containment import contained
-from engine.core.ids import Instant
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.work import last_done, read_work
 from engine.history.readable import Readable
 from engine.model.incident import AlertKind
@@ -23,6 +26,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.job_references import job_started_by
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of, job_run_by
 from engine.state.view import View
@@ -49,20 +53,72 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
     successes = last_done(history, due, since)
     topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
     group = AlertGroup(f"{topic}:{until}", f"{{jobs}} were not done by {rule.spec.done_by}")
-    for key, (job, fire_us) in due.items():
-        if cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]):
-            lost = [work.run for work in outcomes[key] if work.outcome.is_loss]
-            yield job_alert(
-                AlertKind.NOT_DONE,
-                topic,
-                job,
-                problem,
-                at=fire_us,
-                observed_at=now,
-                cause=cause,
-                group=group,
-                execution_id=lost[-1] if lost else "",
-            )
+    late = {
+        key: cause
+        for key in due
+        if (cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]))
+    }
+    since_success = {
+        key: [work for work in outcomes[key] if work.last_us > successes.get(key, 0)]
+        for key in late
+    }
+    failures = _first_failures(view, history, [due[key][0] for key in late], since_success)
+    blocked_counts = Counter(failure.job_id for failure in failures.values())
+    # The first job gives the incident its title, and its cause starts the message.
+    for key in sorted(late, key=lambda key: (-blocked_counts[key], key not in failures)):
+        (job, fire_us), failure = due[key], failures.get(key)
+        lost = [work.run for work in outcomes[key] if work.outcome.is_loss]
+        own_run = lost[-1] if lost else ""
+        yield job_alert(
+            AlertKind.NOT_DONE,
+            topic,
+            job,
+            problem,
+            at=fire_us,
+            observed_at=now,
+            cause=failure.cause if failure else late[key],
+            group=group,
+            execution_id=failure.run if failure else own_run,
+        )
+
+
+class _Failure(NamedTuple):
+    job_id: JobId
+    run: ExecutionId
+    cause: str
+
+
+def _first_failures(
+    view: View, history: Readable, jobs: Sequence[Job], outcomes: Mapping[JobId, list[WorkRecord]]
+) -> dict[JobId, _Failure]:
+    """Return for each job the failure that keeps it from being done: its own or an upstream one."""
+
+    @cache
+    def recorded_reason(job_id: JobId, fire_us: Instant) -> str:
+        works = read_work(history, {job_id: (fire_us, fire_us + 1)})  # the state lacks the cause
+        return works[-1].reason if works else ""
+
+    failures = {}
+    for job in jobs:
+        if found := _first_failure(view, job, outcomes[job.id]):
+            failed, work = found
+            reason = work.reason if failed is job else recorded_reason(failed.id, work.fire_us)
+            cause = f"{name_of(failed)} failed" + (f": {reason}" if reason else "")
+            failures[job.id] = _Failure(failed.id, work.run, cause)
+    return failures
+
+
+def _first_failure(
+    view: View, job: Job, outcomes: Sequence[WorkRecord]
+) -> tuple[Job, WorkRecord] | None:
+    if runs := view.open_executions(job.id):
+        waiting = [run.full_context.fire_us for run in runs if run.waits_for]
+        return blocking_failure(view, job, min(waiting)) if waiting else None
+    if not (lost := [work for work in outcomes if work.outcome.is_loss]):
+        return None
+    if lost[-1].reason_code is Reason.DEPENDENCY:
+        return blocking_failure(view, job, lost[-1].last_us)
+    return (job, lost[-1]) if lost[-1].outcome is Outcome.FAILED else None
 
 
 def _doubtful_jobs(
