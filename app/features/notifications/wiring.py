@@ -32,6 +32,14 @@ class AlertFeeds:
 def setup(node: NodeContext) -> None:
     node.hooks.protocols["notification"] = notification_protocol(node.get(sender))
     node.hooks.resource_checks.append(_warn_about_channels)
+    node.hooks.resource_checks.append(partial(_warn_about_rules, node))
+
+
+async def _warn_about_rules(node: NodeContext, documents: Sequence[ValidatedResource]) -> None:
+    if any(document.kind == "rule" for document in documents):
+        from app.features.notifications.rule_warnings import warn_about_rules  # not at start-up
+
+        warn_about_rules(node.view, documents)
 
 
 async def _warn_about_channels(documents: Sequence[ValidatedResource]) -> None:

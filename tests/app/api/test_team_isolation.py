@@ -105,6 +105,7 @@ async def bea(teams):
 
 async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams, bea):
     await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
+    await teams.ok("root", "rules", {"name": "default"})
 
     async def save(name, by="bea", **fields):
         rule = {"kind": "rule", "name": name, "namespace": "b", "channels": ["pager"]} | fields
