@@ -13,6 +13,7 @@ from starlette.types import ASGIApp
 from app.api.connections import connection_limited_protocol
 from app.config.load import Config
 from app.node.hooks import call_all
+from engine.core.clock import Clock
 from tests.kit.door import Door
 
 
@@ -26,8 +27,9 @@ class ServedNode:
         seen: Callable[[ASGIApp], ASGIApp] = lambda app: app,
         *,
         websockets: bool = False,
+        clock: Clock | None = None,
     ):
-        self.door = Door(data_dir, config)
+        self.door = Door(data_dir, config, clock=clock)
         self.door.start()
         self.socket = socket.create_server(("127.0.0.1", 0))
         # Accepted connections inherit this. Without it, each response waits for a delayed ACK.

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any, Final
+from zoneinfo import ZoneInfo
 
 import typer
 
@@ -17,10 +19,12 @@ from app.features.jobs.copies import describe_copy, read_copies, unverified_warn
 from engine.core.english import counted
 
 if TYPE_CHECKING:
+    from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
 SHOWN_MAX: Final = 100
 RUNS_SHOWN: Final = 5
+_UTC_TIME: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
 
 
 def status(
@@ -40,7 +44,7 @@ def status(
             job = client.jobs.read(qualified(ref, namespace))
             runs = client.executions.list(job_id=job["id"], limit=RUNS_SHOWN).first()["executions"]
             copies = read_copies(client, job["id"])
-            lines = [*_job_lines(job, runs), *(_copy_lines(copies) if copies else ())]
+            lines = [*_job_lines(job, runs), *(_copy_lines(copies, job) if copies else ())]
             show(
                 {"job": job, "runs": runs, **({"copies": copies} if copies else {})}, output, lines
             )
@@ -51,10 +55,14 @@ def status(
             ).first()
             for is_failing in (True, False)
         )
-        table = [_row(job) for job in (*failing["jobs"], *others["jobs"])]
-        for row in table[: len(failing["jobs"])]:
-            recent = client.executions.list(job_id=row["job"], limit=RUNS_SHOWN).first()
-            row["cause"] = next(filter(None, map(_cause, recent["executions"])), None)
+        jobs = {_name(job): job for job in (*failing["jobs"], *others["jobs"])}
+        lost_runs = {name: _lost_run(client, name) for name in map(_name, failing["jobs"])}
+    table = [_row(job) for job in jobs.values()]
+    for row in table:
+        if (name := row["job"]) in lost_runs:
+            run = lost_runs[name]
+            row["cause"] = _cause(run) if run else None
+            row["blocked_by"] = _blocker(jobs[name], run, lost_runs)
     total = failing["total"] + others["total"]
     summary = f"{counted(total, 'job')}, {failing['total']} failing or missed"
     if not total:
@@ -67,12 +75,62 @@ def status(
         if any(row.get(name) for row in table)
     ]
     data = {"jobs": table, "total": total, "failing": failing["total"]}
-    show(data, output, [*rows(table, columns, whole=["job"]), "", summary] if table else [summary])
+    lines = [*_table_lines(table, columns, jobs, lost_runs), ""] if table else []
+    show(data, output, [*lines, summary])
+
+
+def _name(job: Mapping[str, Any]) -> str:
+    return f"{job['namespace']}/{job['name']}"
+
+
+def _lost_run(client: ApiClient, job: str) -> types.Execution | None:
+    """Return the latest of a failing job's recent runs that has a cause."""
+    recent = client.executions.list(job_id=job, limit=RUNS_SHOWN).first()["executions"]
+    return next(filter(_cause, recent), None)
+
+
+def _blocker(
+    job: Mapping[str, Any], run: types.Execution | None, failing: Collection[str]
+) -> str | None:
+    """Return the first failing job that a job depends on, if its run was skipped for that."""
+    if run is None or run.get("reason_code") != "dependency":
+        return None
+    names = (job.get("dependencies") or {}).get("depends_on", ())
+    upstream = (name if "/" in name else f"{job['namespace']}/{name}" for name in names)
+    return next((name for name in upstream if name in failing), None)
+
+
+def _table_lines(
+    table: Sequence[Mapping[str, Any]],
+    columns: Sequence[str],
+    jobs: Mapping[str, Mapping[str, Any]],
+    lost_runs: Mapping[str, types.Execution | None],
+) -> list[str]:
+    """Format the jobs for people: in local time, with blocked jobs under their blocker."""
+    shown = []
+    for depth, row in _under_blockers(table):
+        job, run = jobs[row["job"]], lost_runs.get(row["job"])
+        cause = _shown_cause(run, job) if run else None
+        if depth:
+            cause = f"blocked by {row['blocked_by']}"
+        name = f"{'>' * depth} {row['job']}" if depth else row["job"]
+        shown.append({**row, **_shown_times(job), "job": name, "cause": cause})
+    return rows(shown, columns, whole=["job"])
+
+
+def _under_blockers(
+    table: Sequence[Mapping[str, Any]], blocker: str | None = None, depth: int = 0
+) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    """Yield each row with its depth, followed by those that it blocks. There are no cycles."""
+    for row in table:
+        if row.get("blocked_by") == blocker:
+            yield depth, row
+            yield from _under_blockers(table, row["job"], depth + 1)
 
 
 def _row(job: Mapping[str, Any]) -> dict[str, Any]:
     return {
-        "job": f"{job['namespace']}/{job['name']}",
+        "job": _name(job),
         "host": host_of(job) or None,
         "health": job.get("health"),
         "last_run": _local(job["last_run"]),
@@ -84,6 +142,24 @@ def _local(time: str | None) -> str | None:
     return time and datetime.fromisoformat(time).astimezone().isoformat(" ", "seconds")
 
 
+def _shown_time(time: str | None, job: Mapping[str, Any]) -> str | None:
+    """Format a time in a job's time zone. For the default, UTC, use that of this machine."""
+    zone = None if job["timezone"] in ("", "UTC") else ZoneInfo(job["timezone"])
+    return time and f"{datetime.fromisoformat(time).astimezone(zone):%Y-%m-%d %H:%M:%S %Z}"
+
+
+def _shown_times(job: Mapping[str, Any]) -> dict[str, str | None]:
+    return {name: _shown_time(job[name], job) for name in ("last_run", "next_run")}
+
+
+def _shown_cause(run: Mapping[str, Any], job: Mapping[str, Any]) -> str | None:
+    """Return a run's cause, with local times unless it quotes the job's own output."""
+    cause = _cause(run)
+    if not cause or run["error"]:
+        return cause
+    return _UTC_TIME.sub(lambda time: _shown_time(time[0], job) or "", cause)
+
+
 def _cause(run: Mapping[str, Any]) -> str | None:
     return run.get("cause_line") or run["error"] or run["reason"] or None
 
@@ -91,7 +167,9 @@ def _cause(run: Mapping[str, Any]) -> str | None:
 def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     options = target_options(job)
     lines = options.get("run", "").splitlines()
-    facts = _row(job) | {
+    facts = {
+        **_row(job),
+        **_shown_times(job),
         "schedule": f"{job['schedule']} ({job['timezone']})",
         "command": f"a script of {len(lines)} lines" if len(lines) > 3 else options.get("run"),
         "url": options.get("url"),
@@ -102,9 +180,9 @@ def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Ite
     table = [
         {
             **run,
-            "time": _local(run["scheduled_time"]),
+            "time": _shown_time(run["scheduled_time"], job),
             "took": duration_words(run["duration"]),
-            "cause": _cause(run),
+            "cause": _shown_cause(run, job),
         }
         for run in runs
     ]
@@ -116,11 +194,11 @@ def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Ite
     )
 
 
-def _copy_lines(copies: types.BackupCopies) -> Iterator[str]:
+def _copy_lines(copies: types.BackupCopies, job: Mapping[str, Any]) -> Iterator[str]:
     yield ""
     if copy := copies["verified"]:
         yield f"Last verified copy: {copy['location']}"
-        yield f"  {describe_copy(copy, _local(copy['reported_at']))}"
+        yield f"  {describe_copy(copy, _shown_time(copy['reported_at'], job))}"
         if copy["restore_command"]:
             yield from (
                 "To restore it, run on that machine, as the job's user:",
