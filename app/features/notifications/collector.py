@@ -15,6 +15,7 @@ from app.features.notifications.alerts import (
     FRESH_US,
     Alert,
 )
+from app.features.notifications.downtime import DowntimeTracker
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.run_alerts import (
     loss_alert,
@@ -82,10 +83,13 @@ class AlertCollector:
         self._warned: dict[JobId, ExecutionId] = {}
         """The jobs with an alert about warnings, and the workflow run in which each had them."""
         self._streaks: MissStreaks | None = None
+        self._downtimes = DowntimeTracker()
 
     def on_committed(self, committed: Committed) -> None:
         """Collect the alerts of a committed log entry. Called in the Raft tick thread."""
-        if committed.index > self.index + 1:
+        follows_gap = committed.index > self.index + 1
+        self._downtimes.add(committed, follows_gap=follows_gap)
+        if follows_gap:
             self.gaps.append((self.index, committed.index - 1))
             self._success_rules = None
         if not committed.event_types.isdisjoint(_RESOURCE_EVENTS):
@@ -167,12 +171,23 @@ class AlertCollector:
             if isinstance(event, ExecutionEnded) and not self._needs_alert(event, outcome):
                 return
             alert = loss_alert(self._view, event, seen_us)
+            if isinstance(event, FiresSkipped):
+                alert = self._with_downtime(alert, event)
             if alert.kind is not AlertKind.EXPERIMENT:
                 if isinstance(event, ExecutionEnded) and outcome is Outcome.FAILED:
                     alert = alert._replace(failed_step=self._failed_steps.add(event))
                 elif self._is_tolerated(event, seen_us):
                     return
             self._remember(alert, index)
+
+    def _with_downtime(self, alert: Alert, skip: FiresSkipped) -> Alert:
+        """Start an alert's cause with the downtime in which its fire times were missed, if any."""
+        downtime = self._downtimes.latest
+        is_missed = skip.reason_code is Reason.TOO_LATE and not skip.job.spec.runs_elsewhere
+        if not (is_missed and downtime.explains(skip)):
+            return alert
+        text = downtime.describe(skip, is_cluster=len(self._view.nodes()) > 1)
+        return alert._replace(cause=f"{text}; {alert.cause}")
 
     @cached_property
     def _failed_steps(self) -> FailedSteps:
