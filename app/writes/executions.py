@@ -28,7 +28,7 @@ from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import Change, Execution, Status, Trigger
-from engine.model.runs.inputs import takes_values
+from engine.model.runs.inputs import takes_values, unread_inputs
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.sealed import Masked, is_sealed
 from engine.model.runs.trace_context import valid_traceparent
@@ -126,7 +126,10 @@ class Executions:
             traceparent=valid_traceparent(traceparent) if is_traced else "",
             inputs=await self._stored_inputs(job, inputs or {}),
         )
-        return await self._start(command, actor, request_id)
+        execution = await self._start(command, actor, request_id)
+        if inputs:
+            _warn_about_unread_inputs(job, inputs)
+        return execution
 
     async def restart(
         self,
@@ -500,6 +503,15 @@ def _check_input_names(job: Job, inputs: Mapping[str, Any]) -> None:
     elif inputs and not takes_values(job.spec):
         hint = "use ${{ inputs.NAME }} in the job's request to read an input"
         raise InvalidDocument([Problem("inputs", "are not read by this job", hint)])
+
+
+def _warn_about_unread_inputs(job: Job, inputs: Mapping[str, Any]) -> None:
+    for name in unread_inputs(job.spec, inputs):
+        message = (
+            f"{job.name}: the input {name} is ignored, because nothing in the job reads it; to run "
+            f"the job for another day, use chronosctl job run {job.namespace}/{job.name} --date DAY"
+        )
+        add_warning("job", (job.namespace, job.name), f"inputs.{name}", message)
 
 
 def _without_context(command: TriggerJob, job: Job, change: Change | None) -> TriggerJob:

@@ -9,7 +9,7 @@ references later.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -124,6 +124,14 @@ def undeclared_inputs(spec: JobSpec) -> list[str]:
     paths = (path for lookup in lookups for path in referenced_paths(lookup))
     names = {str(name) for path in paths if path[0] == "inputs" for name in path[1:2]}
     return sorted(names - {declared.name for declared in spec.inputs})
+
+
+def unread_inputs(spec: JobSpec, names: Iterable[str]) -> list[str]:
+    """Return those of some inputs that no expression of a job can read."""
+    paths = (path for text in job_expressions(spec) for path in referenced_paths(text))
+    read = [path[1] if path[1:] else None for path in paths if path[0] == "inputs"]
+    may_read_any = not all(type(name) is str for name in read)
+    return [] if may_read_any else [name for name in names if name not in read]
 
 
 def has_run_facts(spec: JobSpec) -> bool:
