@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -29,10 +30,13 @@ def run_repair(
     output: Output,
     *,
     asks: bool,
-    waits: bool,
+    wait_s: float,
     dry_run: bool = False,
 ) -> None:
-    """Show a repair's plan and carry it out. Exit with 1 if some of the work remains undone."""
+    """Show a repair's plan and carry it out. Exit with 1 if some of the work remains undone.
+
+    It follows the repair for `wait_s` seconds, which may be 0 or infinite.
+    """
     data = client.repairs.start(request, dry_run=True)
     left_out = data["left_out"]
     if dry_run or not data["items"]:
@@ -45,12 +49,13 @@ def run_repair(
         data = client.repairs.start(request)
         command = f"chronosctl run repair get {data['id']} --follow"
         typer.echo(f"Started. To follow it: {command}", err=True)
-        if waits and data["id"]:
-            data = follow_repair(client, data["id"], output)
+        if wait_s and data["id"]:
+            data = follow_repair(client, data["id"], output, wait_s)
         data["left_out"] = left_out
         show(data, output, [summary(data)])
     is_incomplete = any(work["code"] != "open" for work in left_out)
-    if not dry_run and (is_incomplete or data["state"] in ("failed", "cancelled")):
+    is_overdue = wait_s and data["state"] == "running"
+    if not dry_run and (is_incomplete or is_overdue or data["state"] in ("failed", "cancelled")):
         raise typer.Exit(1)
 
 
@@ -123,9 +128,11 @@ def summary(data: types.RepairDetail) -> str:
     return f"Repair {data['id']} ({data['state']}): {counts}"
 
 
-def follow_repair(client: ApiClient, identity: str, output: Output) -> types.RepairDetail:
-    """Print each item when it ends or has a new reason to wait, and return the ended repair."""
-    printed = set[str]()
+def follow_repair(
+    client: ApiClient, identity: str, output: Output, wait_s: float = math.inf
+) -> types.RepairDetail:
+    """Print each item when it ends or has a new reason to wait, and return the repair."""
+    printed, deadline = set[str](), time.monotonic() + wait_s
     while True:
         data = client.repairs.read(identity)
         for item in data["items"] if output is Output.TABLE else ():
@@ -135,6 +142,6 @@ def follow_repair(client: ApiClient, identity: str, output: Output) -> types.Rep
             if line not in printed and (is_held or item["state"] not in _UNFINISHED):
                 printed.add(line)
                 typer.echo(line)
-        if data["ended_at"]:
+        if data["ended_at"] or time.monotonic() >= deadline:
             return data
         time.sleep(POLL_S * (1 + data["total"] / 1_000))

@@ -307,7 +307,7 @@ def trigger(
         if inputs or version:
             reason = "runs a day as it was scheduled, so it takes no --input or --version"
             raise typer.BadParameter(reason, param_hint="--date")
-        _run_date(context, ref, date, output, waits=wait is not None)
+        _run_date(context, ref, date, output, wait_s=seconds or 0)
         return
     with connected(context) as client:
         body: types.RunInputs | None = None
@@ -325,7 +325,9 @@ def trigger(
         exit_unless_successful(context, run)
 
 
-def _run_date(context: typer.Context, ref: str, date: str, output: Output, *, waits: bool) -> None:
+def _run_date(
+    context: typer.Context, ref: str, date: str, output: Output, *, wait_s: float
+) -> None:
     from app.cli.repairs import run_repair  # few runs have a date
 
     request: types.RepairRequest = {
@@ -334,7 +336,7 @@ def _run_date(context: typer.Context, ref: str, date: str, output: Output, *, wa
         "needs_work": True,
     }
     with connected(context) as client:
-        run_repair(client, request, output, asks=False, waits=waits)
+        run_repair(client, request, output, asks=False, wait_s=wait_s)
 
 
 @app.command("next")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
@@ -133,7 +134,9 @@ def repair(
     with connected(context) as client:
         if since == DEFAULT_PERIOD and not (incidents or dates) and (jobs or tags or namespace):
             _mention_older_work(client, jobs, tags, namespace)
-        run_repair(client, request, output, asks=not yes, waits=wait, dry_run=dry_run)
+        run_repair(
+            client, request, output, asks=not yes, wait_s=math.inf if wait else 0, dry_run=dry_run
+        )
 
 
 def _mention_older_work(

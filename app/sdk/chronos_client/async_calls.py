@@ -4137,10 +4137,16 @@ class AsyncWorkflows(AsyncAsking):
         )
         return result
 
-    async def read_run(self, ref: str, run: str) -> types.WorkflowRun:
-        """Show a workflow run and the state of each of its steps."""
+    async def read_run(
+        self, ref: str, run: str, *, step_runs: bool | None = None
+    ) -> types.WorkflowRun:
+        """Show a workflow run and the state of each of its steps.
+
+        Args:
+            step_runs: Also list the run of each step and of each entry of a fan-out.
+        """
         result: types.WorkflowRun = await self._asks(
-            "GET", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}"
+            "GET", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}", {"step_runs": step_runs}
         )
         return result
 

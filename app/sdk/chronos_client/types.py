@@ -10514,6 +10514,15 @@ class StepPlan(TypedDict):
     critical: bool
 
 
+class StepRun(TypedDict):
+    """The run of a workflow step, or of one entry of a fan-out."""
+
+    step: str
+    entry: int | None
+    """The index in the list of a fan-out, from 0."""
+    execution_id: str
+
+
 class StepSkip(TypedDict):
     """Why a workflow run continues without a step."""
 
@@ -12822,6 +12831,8 @@ class WorkflowRun(TypedDict):
     """Why an unfinished run is now running only its cleanup steps."""
     inputs: NotRequired[dict[str, Any]]
     node_states: NotRequired[dict[str, NodeState]]
+    step_runs: NotRequired[list[StepRun]]
+    """The runs of the steps, in the order in which they started. Only set if requested."""
 
 
 class WorkflowRuns(TypedDict):

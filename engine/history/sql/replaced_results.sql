@@ -2,7 +2,7 @@
 -- times. Of the jobs without dependents, which are not in $upstream, only marked results are of interest.
 SELECT job_id, epoch_us(min(scheduled_time)), epoch_us(max(scheduled_time))
 FROM executions
-WHERE completed_at >= make_timestamp($since) AND trigger IN ('replay', 'backfill') AND status = 'success'
+WHERE completed_at >= make_timestamp($since) AND trigger IN ('replay', 'backfill') AND {outcome} = 'succeeded'
     AND scheduled_time >= make_timestamp($since) AND {reason} IS DISTINCT FROM $done
     AND ({reason} = $wrong OR job_id IN (SELECT unnest($upstream::VARCHAR[])))
 GROUP BY job_id
