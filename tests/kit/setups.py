@@ -16,15 +16,17 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import groupby
 from typing import Any
 
 import yaml
 
-from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, Node, wait_for
 from tests.kit.provider import Signer
 from tests.kit.releases import check_out
 
@@ -38,6 +40,8 @@ COPY = "copy"
 ADMIN_KEY = "the-key-of-the-released-setups"
 BROKEN_PATIENCE_S = 15.0
 """How long a setup waits on a release on which it is known to be broken."""
+LOG_ERRORS_MAX, LOG_ERROR_CHARS_MAX = 5, 3_000
+"""How much of a node's log a failed outcome quotes, because CI truncates long output."""
 
 _VARYING = {
     "time": r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z",
@@ -362,7 +366,8 @@ def _run_on(release, node, classes, servers, copies):
             if release == TODAY and not copies:
                 use_all(TODAY)
                 return outcomes
-        shutil.copytree(node.data_dir, folder / "stored")
+        # Without the log, so that the release's errors are not reported as the upgraded node's.
+        shutil.copytree(node.data_dir, folder / "stored", ignore=shutil.ignore_patterns("node.log"))
         if not copies:
             with _running(node):
                 use_all(release)
@@ -421,7 +426,10 @@ def _running(node):
 
 
 def _each(setups, action):
-    """Call `action` for each setup. An exception becomes a failed outcome."""
+    """Call `action` for each setup. An exception becomes a failed outcome.
+
+    The node's log is read after all calls, because a node logs an exception after it has responded.
+    """
 
     def attempt(setup):
         try:
@@ -430,7 +438,46 @@ def _each(setups, action):
             return Outcome(error=traceback.format_exc())
 
     with ThreadPoolExecutor(CONCURRENT_SETUPS) as pool:
-        return dict(zip(setups, pool.map(attempt, setups), strict=True))
+        results = dict(zip(setups, pool.map(attempt, setups), strict=True))
+    for setup, result in results.items():
+        if isinstance(result, Outcome) and result.error:
+            result.error += _describe_node(setup.node)
+    return results
+
+
+def _describe_node(node: Node) -> str:
+    """Return whether a node has exited, and the first errors in its log, with their tracebacks."""
+    code = node.process.poll()
+    state = "is running" if code is None else f"exited with code {code}"
+    errors = list(dict.fromkeys(_logged_errors(node.log())))
+    summary = f"\nThe node {state}. Distinct errors in its log: {len(errors)}\n"
+    return summary + "\n".join(map(_shorten, errors[:LOG_ERRORS_MAX]))
+
+
+def _logged_errors(log: str) -> Iterator[str]:
+    """Yield a log's errors without their times, and other output such as that of a crash."""
+    for is_json, lines in groupby(log.splitlines(), lambda line: line.startswith('{"')):
+        if not is_json:
+            yield "\n".join(lines)
+            continue
+        for line in lines:
+            try:
+                record = json.loads(line)
+            except ValueError:  # the node is still writing the line, or crashed meanwhile
+                yield line
+                continue
+            if record.get("level") in ("error", "critical") or "exception" in record:
+                record.pop("time", None)
+                stack = record.pop("exception", "")
+                yield f"{json.dumps(record)}\n{stack}".rstrip()
+
+
+def _shorten(error: str) -> str:
+    """Cut out the middle of a long error. A traceback ends with its most useful lines."""
+    if len(error) <= LOG_ERROR_CHARS_MAX:
+        return error
+    start = LOG_ERROR_CHARS_MAX // 4
+    return f"{error[:start]}\n[...]\n{error[start - LOG_ERROR_CHARS_MAX :]}"
 
 
 def _use(setup):
