@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from heapq import nsmallest
 from operator import itemgetter
 from typing import Any
@@ -200,14 +201,23 @@ class VisibleView(View):
         return self._unscoped.dependency_outcome(job_id, fire_us) if is_visible else None
 
     def repairs(self) -> list[Repair]:
-        return [*filter(self._can_see_repair, self._unscoped.repairs())]
+        return [*filter(None, map(self._visible_part, self._unscoped.repairs()))]
 
     def repair(self, identity: str) -> Repair | None:
         repair = self._unscoped.repair(identity)
-        return repair if repair and self._can_see_repair(repair) else None
+        return repair and self._visible_part(repair)
 
-    def _can_see_repair(self, repair: Repair) -> bool:
-        return all(namespace in self._visibility.runs for namespace in repair.namespaces)
+    def _visible_part(self, repair: Repair) -> Repair | None:
+        """Return the caller's items of a repair. The note may be about the others' work."""
+        visible = tuple(name for name in repair.namespaces if name in self._visibility.runs)
+        if visible == repair.namespaces:
+            return repair
+        items = {
+            key: item
+            for key, item in repair.items.items()
+            if (job := self._unscoped.job(item.job_id)) and job.namespace in visible
+        }
+        return replace(repair, items=items, namespaces=visible, note="") if items else None
 
     def upstream_outputs(self, job: Job) -> dict[str, dict[str, str]]:
         return self._unscoped.upstream_outputs(job) if self._can_see_runs(job.id) else {}

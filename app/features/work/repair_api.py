@@ -133,7 +133,10 @@ async def read_repair(request: Request, identity: str) -> Reply[schemas.RepairDe
 async def cancel_repair(request: Request, identity: str, key: Key) -> Reply[schemas.RepairDetail]:
     """Cancel a repair. No more runs are started, and runs in progress continue."""
     services = services_of(request)
-    _find(services, identity)
+    visible, whole = _find(services, identity), node_services(request).view.repair(identity)
+    if whole and len(whole.items) > visible["total"]:
+        reason = "the repair also has work of other namespaces; ask an administrator to cancel it"
+        raise Refusal("FORBIDDEN", reason)
     await services.gate.proposer.propose(CancelRepair(id=identity), actor_of(request), key)
     return answer(_find(services, identity))
 

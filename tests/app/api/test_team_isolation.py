@@ -438,3 +438,19 @@ def test_a_case_exceeds_each_limit_of_a_namespace(name):
         "WAITING_QUERIES",
         *(case[0] for case in STATE_CASES),
     }
+
+
+async def test_each_team_sees_its_part_of_a_repair_and_learns_that_another_remains(teams):
+    await teams.ok(
+        "root", "jobs/b/backup", {"dependencies": ["a/backup"], "enabled": True}, "PATCH"
+    )
+    request = {"jobs": ["a/backup"], "since": "2024-01-01", "until": "2024-01-02", "which": "all"}
+    request |= {"downstream": True, "note": "for both teams"}
+    previewed = await teams.call("a", "repairs?dry_run=true", request)
+    assert "dependents in another namespace" in str(previewed.headers)
+
+    path = f"repairs/{(await teams.ok('root', 'repairs', request))['id']}"
+    for team in "ab":
+        seen = await teams.ok(team, path, method="GET")
+        assert ([item["job"] for item in seen["items"]], seen["note"]) == ([f"{team}/backup"], "")
+        assert (await teams.call(team, path, method="DELETE")).status_code == 403
