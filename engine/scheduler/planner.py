@@ -19,7 +19,6 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies, describe_hold
-from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution, Status
@@ -160,7 +159,8 @@ def plan(
                 moved[job_id] = times
             if job.spec.covers and job.spec.depends_on and decided[1]:
                 needs[job_id] = {
-                    fire.fire_us: _needs(view, job, fire.fire_us) for fire in decided[1]
+                    at: view.period_needs(job, at, moved.get(job_id, {}).get(at, 0))
+                    for at in (fire.fire_us for fire in decided[1])
                 }
             skips += [_with_fire_times(view, job, skip) for skip in decided[0]]
         except Exception as error:  # an internal error in one job must not stop the others
@@ -203,16 +203,6 @@ def _only_waits_for_repair(view: View, job: Job) -> bool:
         return False
     runs = view.open_executions(job.id)
     return len(runs) < limits.QUEUED_RUNS.maximum and all(run.after for run in runs)
-
-
-def _needs(view: View, job: Job, fire_us: Instant) -> dict[JobId, Span]:
-    """Return the fire times of each upstream job that make up the period of a job's fire time."""
-    original_us = view.original_time(job, fire_us)
-    return {
-        upstream.id: times
-        for upstream in filter(None, map(view.job, job.spec.depends_on))
-        if (times := needed_times(job, fire_us, original_us, upstream))
-    }
 
 
 def _with_fire_times(view: View, job: Job, skip: Skip) -> Skip:

@@ -9,6 +9,7 @@ from typing import Any
 from engine.core.ids import Instant, JobId
 from engine.core.version import LEVEL
 from engine.model.jobs.canary import Canary
+from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.runs.context import RunContext
 from engine.model.workflows.workflow import step_job
@@ -18,6 +19,7 @@ from engine.state.referrers import blocking_uses
 from engine.state.spent import is_spent
 from engine.state.view.position import BaseView
 from engine.timing.parse import is_reboot
+from engine.timing.schedule import Span
 
 
 def _namespace_and_name(job: Job) -> tuple[str, str]:
@@ -127,7 +129,18 @@ class JobView(BaseView):
     def unmet_dependencies(self, job: Job, fire_us: Instant) -> str:
         """Return why a job's dependencies already rule out a fire time, or "" if they do not."""
         with self._lock:
-            return check_dependencies(self._state, job, RunContext(fire_us=fire_us)).reason
+            run = RunContext(fire_us=fire_us, needs=self.period_needs(job, fire_us))
+            return check_dependencies(self._state, job, run).reason
+
+    def period_needs(
+        self, job: Job, fire_us: Instant, original_us: Instant = 0
+    ) -> dict[JobId, Span]:
+        """Return the fire times of each upstream job that make up the period of a fire time."""
+        return {
+            upstream.id: times
+            for upstream in filter(None, map(self.job, job.spec.depends_on))
+            if (times := needed_times(job, fire_us, original_us, upstream))
+        }
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
         """Return the jobs that depend on a job."""

@@ -81,6 +81,7 @@ def _unsupported(job: Job) -> list[str]:
         "window": spec.window_us,
         "ends_at": spec.ends_us,
         "calendar": spec.calendar,
+        "covers": spec.covers,
         "dependencies": spec.dependencies,
         "inputs": spec.inputs,
         "${{ ... }}": spec.has_expressions,
