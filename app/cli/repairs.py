@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 import time
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 POLL_S: Final = 0.5
 SHOWN_MAX: Final = 200
+_UPSTREAM_TIME: Final = re.compile(r"(?<= of )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 _UNFINISHED: Final = ("waiting", "running")
 
 
@@ -97,8 +99,9 @@ def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[
     codes = {work["code"] for work in left_out}
     if "blocked" in codes and "needs_force" not in codes:
         lines.append(
-            "Repair the upstream job with --downstream. If it was paused or disabled, add "
-            "--which incomplete, and give the first such day as --since."
+            "Repair the upstream job with --downstream. If it was paused, disabled or did not "
+            "exist yet, add --which incomplete, and give the first such day as --since. If it "
+            "cannot run for that day, choose a later --since."
         )
     if "needs_force" in codes:
         lines.append("Check the target. Then repair with --force, or with --mark-done.")
@@ -113,7 +116,13 @@ def work_table(works: Sequence[Mapping[str, Any]], *columns: str) -> list[str]:
     """Format work with its local date and time, and those other columns that have any value."""
     used = [column for column in columns if any(work.get(column) for work in works)]
     lines = [
-        {**work, "time": _local_time(work), "inputs": work.get("inputs") or ""} for work in works
+        {
+            **work,
+            "time": _local_time(work),
+            "inputs": work.get("inputs") or "",
+            "reason": _local_reason(work),
+        }
+        for work in works
     ]
     return rows(lines, ["date", "time", "job", *used], whole=["job", "reason"])
 
@@ -121,6 +130,16 @@ def work_table(works: Sequence[Mapping[str, Any]], *columns: str) -> list[str]:
 def _local_time(work: Mapping[str, Any]) -> str:
     moment = datetime.fromisoformat(work["scheduled_time"])
     return f"{moment.astimezone(ZoneInfo(work['timezone'])):%H:%M:%S %Z}"
+
+
+def _local_reason(work: Mapping[str, Any]) -> str:
+    """Return the reason of some work, with the fire times of its dependencies in its time zone."""
+
+    def local(match: re.Match[str]) -> str:
+        moment = datetime.fromisoformat(match[0]).astimezone(ZoneInfo(work["timezone"]))
+        return f"{moment:%Y-%m-%d %H:%M:%S %Z}"
+
+    return _UPSTREAM_TIME.sub(local, work["reason"])
 
 
 def summary(data: types.RepairDetail) -> str:
@@ -136,7 +155,9 @@ def follow_repair(
     while True:
         data = client.repairs.read(identity)
         for item in data["items"] if output is Output.TABLE else ():
-            details = "  ".join(filter(None, (item["state"], item["execution_id"], item["reason"])))
+            details = "  ".join(
+                filter(None, (item["state"], item["execution_id"], _local_reason(item)))
+            )
             line = f"{item['date']}  {_local_time(item)}  {item['job']}  {details}"
             is_held = item["reason"] and (item["execution_id"] or "running" not in data["counts"])
             if line not in printed and (is_held or item["state"] not in _UNFINISHED):

@@ -148,9 +148,6 @@ operations/retention:
 operations/troubleshooting:
   setup: job default/nightly-backup
 
-scheduling/backfills:
-  setup: job default/nightly-backup
-  replace: {"2026-11-20T00:00:00Z": $(date -ud '3 days ago' +%FT%TZ) --which all}
 scheduling/bulk-operations:
   setup: "job batch/load 'tags: {team: data}' && chronosctl job bulk change --tag team:data --set timeout=1m"
   replace: {bulk_3f0c9a7be112: $(last 'bulk_\w+')}

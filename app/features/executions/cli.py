@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 app = typer.Typer(
-    help="List runs, read their logs, and cancel or rerun them.", no_args_is_help=True
+    help="List runs and outstanding work, read logs, and cancel runs.", no_args_is_help=True
 )
 execution_app = typer.Typer(
     help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True
