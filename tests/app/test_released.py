@@ -58,6 +58,10 @@ INTENDED = {
     },
 }
 """Differences that break no program, each with the reason."""
+INTENDED_SINCE_ANY_RELEASE = {
+    # The type describes a request, and a dependent may now omit its schedule. `Job` still has one.
+    "chronos_client.types > JobDocument > schedule > present is gone",
+}
 
 
 @cache
@@ -74,7 +78,8 @@ def changes(part, old, new):
 @pytest.mark.parametrize(("release", "part"), RECORDINGS)
 def test_the_released_interface_still_works(release, part):
     differences = changes(part, recorded(release, part), current(part))
-    unintended = [change for change in differences if change not in INTENDED.get(release, ())]
+    intended = {*INTENDED.get(release, ()), *INTENDED_SINCE_ANY_RELEASE}
+    unintended = [change for change in differences if change not in intended]
     assert [change for change in unintended if not owners.was_deleted(change)] == []
 
 

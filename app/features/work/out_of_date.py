@@ -115,6 +115,11 @@ def _replaced_times(
 ) -> dict[JobId, Span]:
     names = {name for job in jobs.values() for name in job.spec.depends_on}
     upstream = [job.id for job in map(view.job, names) if job]
+    upstream += [
+        job.id
+        for job in jobs.values()
+        if (waits := job.spec.dependencies) and waits.wait_for_previous
+    ]
     parameters = {
         "since": max(0, since_us - (UPSTREAM_AGE_US if upstream else 0)),
         "upstream": upstream,

@@ -82,9 +82,10 @@ class PastWork:
         """Return a job's work, oldest first."""
         return sorted(self._records[job.id].values(), key=lambda work: work.fire_us)
 
-    def period_of(self, job: Job) -> Span:
-        """Return the range of a job's fire times that was loaded."""
-        return self._periods[job.id]
+    @property
+    def periods(self) -> Mapping[JobId, Span]:
+        """The range of fire times that was loaded for each job, and for each upstream job."""
+        return self._periods
 
     def timeline(self, job: Job) -> list[WorkRecord]:
         """Return the work of a job that dependencies can ask for."""

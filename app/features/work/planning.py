@@ -125,8 +125,7 @@ class RepairPlanner:
             is_complete=request.which != "outstanding" or request.mark_wrong,
         )
         self._selected_jobs = selection.spans.keys() if request.selection else ()
-        periods = {job.id: past.period_of(job) for job in jobs}
-        self._out_of_date = find_out_of_date(self._view, self._history, periods, self._now_us)
+        self._out_of_date = find_out_of_date(self._view, self._history, past.periods, self._now_us)
         selection = selection._replace(out_of_date=self._out_of_date.keys())
         selected = [*find_candidates(self._view, past, jobs, selection, request)]
         if len(selected) > limits.REPAIR_WORK.maximum:
@@ -366,6 +365,11 @@ class RepairPlanner:
             return LeftOut(work, "blocked", f"{unmet}, and is not part of this repair")
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
+        if work.key in self._out_of_date and self._request.which != "all":
+            for name, works in candidate.required.items():  # it would stay out of date
+                stale = {other.key for other in works} & self._out_of_date.keys()
+                if stale - self._plan.items.keys() - self._repairs.keys():
+                    return LeftOut(work, "blocked", f"it depends on {name}, which is out of date")
         if self._is_redone(work):  # otherwise it would run on the data that is to be redone
             for name, works in candidate.required.items():
                 if any(other.key in self._undone for other in works):

@@ -240,7 +240,7 @@ async def test_a_finished_run_triggers_another_job_once_across_leaders(
     response = await shop.get("/api/v1/triggers/ends/-/events")
     (event,) = response.json()["data"]["events"]
     assert (event["id"], event["type"]) == (run, "chronos.job.succeeded")
-    assert event["data"]["date"] == event["data"]["scheduled_time"][:10]
+    assert event["event"]["data"]["date"] == event["event"]["data"]["scheduled_time"][:10]
     assert event["event"]["data"]["chain"] == 1
     response = await shop.get("/api/v1/triggers/other/ends/-/events")
     assert response.json()["data"]["events"] == [], "the run is none of its namespace"

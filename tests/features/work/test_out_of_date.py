@@ -73,3 +73,18 @@ async def test_repairing_a_day_also_redoes_what_ran_without_it(pipeline):
     pipeline.failing = set()
     await pipeline.repair("extract", downstream=True)
     assert pipeline.done == days(11)
+
+
+async def test_it_is_not_repeated_on_work_that_stays_out_of_date(pipeline, chain):
+    await rerun(pipeline, "extract", "12")
+    (left_out,) = (await pipeline.repair("report"))["left_out"]
+    assert left_out["reason"] == "it depends on default/load, which is out of date"
+    assert pipeline.done == []
+
+
+async def test_a_day_is_built_on_the_previous_one_if_the_job_waits_for_that(pipeline):
+    await pipeline.add("ledger", "0 2 * * *", dependencies={"wait_for_previous": True})
+    pipeline.run_until("14 09:00")
+    await rerun(pipeline, "ledger", "12")
+    await pipeline.repair("ledger")
+    assert pipeline.done == days(13, 14, jobs=["ledger"])

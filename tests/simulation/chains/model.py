@@ -106,9 +106,21 @@ class ChainModel:
         if run.kind == "repair":
             for other in work.runs[: work.runs.index(run)]:
                 has_failed = 0 < other.ended <= run.created and other.status != "success"
-                ensure(has_failed, f"repeat: {run} repeats {other} for {work}")
+                is_needed = has_failed or self._was_outdated(work, other)
+                ensure(is_needed, f"repeat: {run} repeats {other} for {work}")
         if is_accepted:
             work.done = min(work.done, self._index)
+
+    def _was_outdated(self, work: Work, run: Run) -> bool:
+        """Return whether work that a run may have needed was repeated after its creation."""
+        options = self.links[work.job].document.get("dependencies") or {}
+        jobs = [*options.get("depends_on", ()), *[work.job] * ("wait_for_previous" in options)]
+        return any(
+            repeat.kind not in ("schedule", "mark") and repeat.ended >= run.created
+            for other in self.fires.values()
+            if other.job in jobs and other is not work and other.fire_us <= work.fire_us
+            for repeat in other.runs
+        )
 
     def check_fire_times(self) -> None:
         """Check that every fire time was decided, and was sent only after what it needs."""
