@@ -54,7 +54,7 @@ def render(console: Console) -> None:
         console.link("All runs", "executions")
         return
     execution = console.client.executions.read(identity)
-    work = None if execution["status"] in (*OPEN, "success") else read_work(console, identity)
+    work = None if execution["status"] in OPEN else read_work(console, identity)
     with header(execution["job_name"] or execution["job_id"], f"run {identity}"):
         _actions(console, execution, work)
     work_banner(console, execution, work)
@@ -82,7 +82,7 @@ def render(console: Console) -> None:
                 st.caption("Secrets are redacted.")
     with right:
         _reported_values(execution)
-        _details(console, execution)
+        _details(console, execution, work)
     with left:
         _related_runs(console, execution)
         comments(console, f"run/{identity}", execution["namespace"])
@@ -254,9 +254,10 @@ def _resource_use(execution: types.ExecutionDetail) -> dict[str, str]:
     return {name: format_metric(value, unit) for name, value, unit in measured if value is not None}
 
 
-def _details(console: Console, execution: types.ExecutionDetail) -> None:
+def _details(console: Console, execution: types.ExecutionDetail, work: types.Work | None) -> None:
     with card("Details", key="details"):
         facts = {
+            **({"For date": work["date"]} if work and work["kind"] == "fire_time" else {}),
             "Scheduled": console.time_of(execution, execution["scheduled_time"]),
             "Started": console.time_of(execution, execution["started_at"]),
             "Ended": console.time_of(execution, execution["completed_at"]),

@@ -89,6 +89,8 @@ def warnings_label(run: types.Execution) -> str:
 
 def status_label(run: types.Execution) -> str:
     """Return a run's status, or `missed` if it did not run although no user decided that."""
+    if run.get("reason_code") == "marked_wrong":  # the mark is recorded as a success
+        return "marked as wrong"
     return "missed" if run.get("outcome") == "missed" else run["status"]
 
 

@@ -12,21 +12,28 @@ from app.console.widgets.format import clock, localize_timestamps
 
 Row = Mapping[str, Any]
 """Any document that has the fields of `WorkIdentity` and a reason."""
-_COLORS: Final = {"succeeded": "green", "repaired": "green", "open": "blue"}
+_COLORS: Final = {
+    "succeeded": "green",
+    "repaired": "green",
+    "open": "blue",
+    "out_of_date": "orange",
+}
+_LABELS: Final = {"open": "in progress", "out_of_date": "out of date"}
 
 
 def state_badge(state: str) -> Cell:
     """Return the badge for the state of work, or of a repair."""
-    return badge("in progress" if state == "open" else state, _COLORS.get(state, ""))
+    return badge(_LABELS.get(state, state), _COLORS.get(state, ""))
 
 
 def work_table(
     console: Console, rows: Sequence[Row], *columns: Column[Row], key: str, **options: Any
 ) -> None:
     """Show each piece of work with its job, its local time, some other columns and its reason."""
+    title, cell = ("Date", _date) if any(map(_is_for_another_day, rows)) else ("Due", _due)
     shown: list[Column[Row]] = [
         Column("Job", _job, order=itemgetter("job")),
-        Column("Due", _due, order=itemgetter("scheduled_time")),
+        Column(title, cell, order=itemgetter("scheduled_time")),
         *columns,
     ]
     if any(row["reason"] for row in rows):
@@ -51,6 +58,17 @@ def _due(row: Row) -> Cell:
     return lines(
         clock(row["scheduled_time"], zone), f"to {clock(last, zone)} {zone}" if last else zone
     )
+
+
+def _is_for_another_day(row: Row) -> bool:
+    """Return whether some work covers a period that began before the day of its fire time."""
+    return not clock(row["scheduled_time"], row["timezone"]).startswith(row["date"])
+
+
+def _date(row: Row) -> Cell:
+    zone, last = row["timezone"], row.get("last_fire_time")
+    due = f"due {clock(row['scheduled_time'], zone)}"
+    return lines(row["date"], f"{due} to {clock(last, zone)}" if last else due)
 
 
 def _reason(row: Row) -> Cell:

@@ -20,7 +20,7 @@ from app.console.widgets.live import showing_errors
 from app.console.widgets.time_range import TimeRange
 from engine.core.ids import new_request_id
 from pages.work.columns import work_table
-from pages.work.repair import RepairDraft, repair_form
+from pages.work.repair import MARKS, RepairDraft, repair_form
 from pages.work.work_list import LISTED_MAX, OUTCOME, JobFilter
 
 DAYS_MAX: Final = 366
@@ -87,12 +87,11 @@ def _open(console: Console, state: _State, event: dict[str, Any]) -> None:
         title = plain(f"{event['name']} on {event['day']}")
         state.dialog = title, partial(_runs, console, event["job"], event["day"])
     else:
-        draft = RepairDraft(
-            {"selection": event["selection"]},
-            mark_done=event["action"] == "done",
-            which="outstanding" if event["outstanding"] else "incomplete",
-        )
-        title = "Mark as done" if draft.mark_done else "Repair"
+        mark = event["action"] if event["action"] in MARKS else None
+        draft = RepairDraft({"selection": event["selection"]}, mark)
+        if mark != "wrong":
+            draft.which = "outstanding" if event["outstanding"] else "incomplete"
+        title = f"Mark as {mark}" if mark else "Repair"
         state.dialog = title, partial(repair_form, console, draft)
 
 
@@ -123,5 +122,5 @@ def _runs(console: Console, job: str, day: str) -> None:
     if listed["more"]:
         works = [*{work["work"]: work for work in works + read(outstanding=True)["work"]}.values()]
         st.caption(f"The latest {LISTED_MAX:,} items are listed, and as many outstanding ones.")
-    works.sort(key=lambda work: work["outcome"] == "succeeded")
+    works.sort(key=lambda work: work["outcome"] == "succeeded" and not work["is_out_of_date"])
     work_table(console, works, OUTCOME, key="day_work", page_size=10, empty="Nothing has run yet.")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal, get_args
 
 import streamlit as st
 
@@ -25,12 +25,19 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 Which = Literal["outstanding", "incomplete", "all"]
+Mark = Literal["done", "wrong"]
+MARKS: Final = get_args(Mark)
 WHICH: Final[dict[Which, str]] = {
-    "outstanding": "Failed and missed",
+    "outstanding": "Failed, missed and out of date",
     "incomplete": "Also skipped or never run",
     "all": "Also succeeded (run anyway)",
 }
-ACTIONS: Final = {"run_again": ("run again", "orange"), "mark_done": ("mark as done", "gray")}
+ACTIONS: Final = {
+    "run_again": ("run again", "orange"),
+    "mark_done": ("mark as done", "gray"),
+    "mark_wrong": ("mark as wrong", "orange"),
+}
+NOTE_LABELS: Final = {None: "Note", "done": "Why does it count as done?", "wrong": "What is wrong?"}
 ROWS_SHOWN: Final = 6
 
 
@@ -39,17 +46,20 @@ class RepairDraft:
     """The work that one opening of the form is about, and its latest preview.
 
     Attributes:
+        mark: what to record about the work, instead of running it.
         which: the initial choice of work to include. Without it, the form offers no choice.
         previewed: the request that `plan` and `warnings` belong to.
+        jobs: the jobs that the previews have had, with and without downstream jobs.
     """
 
     work: types.RepairRequest
-    mark_done: bool = False
+    mark: Mark | None = None
     which: Which | None = None
     key: str = field(default_factory=new_request_id)
     previewed: types.RepairRequest | None = None
     plan: types.RepairDetail | None = None
     warnings: Sequence[Mapping[str, Any]] = ()
+    jobs: dict[bool, set[str]] = field(default_factory=dict)
 
 
 @st.dialog("Repair", width="medium")
@@ -73,13 +83,21 @@ def repair_form(console: Console, draft: RepairDraft) -> Result | None:
     """Show the options and the preview, and return a result once the repair has started."""
     request = draft.work | _options(draft)
     preview = st.container()
-    plan = _plan(console, draft, request)
+    if draft.mark:
+        plan = _plan(console, draft, request)
+    else:
+        more = st.expander("More options")
+        with more:  # before the plan, so that an option that is refused can be turned off
+            request |= _order_options(draft) | {"exclude": _excluded(draft, request)}
+        plan = _plan(console, draft, request)
+        with more:
+            _exclusion_field(draft, request, plan)
     if request["force"] or any(work["code"] == "needs_force" for work in plan["left_out"]):
         st.checkbox("Include work that may already have had its effect", key=f"force_{draft.key}")
-    label = "Why does it count as done?" if draft.mark_done else "Note"
+    label = NOTE_LABELS[draft.mark]
     note = st.text_input(label, max_chars=limits.NOTE.maximum, key=f"note_{draft.key}").strip()
-    repeats = any(item["action"] == "run_again" for item in plan["items"])
-    verb = "Mark as done" if draft.mark_done else "Run anyway" if repeats else "Start repair"
+    verb = "Run anyway" if _needless_repeats(request, plan) else "Start repair"
+    verb = f"Mark as {draft.mark}" if draft.mark else verb
     is_clicked = st.button(verb, type="primary", key="repair_confirm", disabled=not plan["items"])
     if is_click_current(is_clicked, "repair", draft.key, plan["plan"]):
         if result := _start(console, draft, request | {"note": note, "plan": plan["plan"]}):
@@ -87,14 +105,14 @@ def repair_form(console: Console, draft: RepairDraft) -> Result | None:
         plan = _plan(console, draft, request)
         is_click_current(False, "repair", draft.key, plan["plan"])
     with preview:
-        _preview(console, draft, plan)
+        _preview(console, draft, request, plan)
     return None
 
 
 def _options(draft: RepairDraft) -> types.RepairRequest:
     which: Which = "outstanding"
     if draft.which:
-        choices = [choice for choice in WHICH if choice != "all" or not draft.mark_done]
+        choices = [choice for choice in WHICH if choice != "all" or not draft.mark]
         which = st.radio(
             "Work to include",
             choices,
@@ -103,11 +121,56 @@ def _options(draft: RepairDraft) -> types.RepairRequest:
             horizontal=True,
             key=f"which_{draft.key}",
         )
-    downstream = st.checkbox(
-        "Include downstream jobs", not draft.mark_done, key=f"downstream_{draft.key}"
+    downstream = draft.mark != "wrong" and st.checkbox(
+        "Include downstream jobs", not draft.mark, key=f"downstream_{draft.key}"
     )
     force = bool(st.session_state.get(f"force_{draft.key}"))
-    return {"which": which, "downstream": downstream, "mark_done": draft.mark_done, "force": force}
+    return {
+        "which": which,
+        "downstream": downstream,
+        "mark_done": draft.mark == "done",
+        "mark_wrong": draft.mark == "wrong",
+        "force": force,
+    }
+
+
+def _order_options(draft: RepairDraft) -> types.RepairRequest:
+    with st.container(horizontal=True, gap="medium"):
+        return {
+            "newest_first": st.checkbox("Newest first", key=f"newest_{draft.key}"),
+            "overlap": st.checkbox(
+                "Let days overlap",
+                key=f"overlap_{draft.key}",
+                help="A job starts its next day while its dependents still work on the previous "
+                "one. This is only safe if each day has its own files or rows.",
+            ),
+        }
+
+
+def _exclusion_key(draft: RepairDraft, request: types.RepairRequest) -> str:
+    """Return the field's key. A downstream job can only be left out while those are included."""
+    return f"exclude_{draft.key}_{request['downstream']}"
+
+
+def _excluded(draft: RepairDraft, request: types.RepairRequest) -> list[str]:
+    return list(st.session_state.get(_exclusion_key(draft, request), ()))
+
+
+def _exclusion_field(
+    draft: RepairDraft, request: types.RepairRequest, plan: types.RepairDetail
+) -> None:
+    jobs = draft.jobs.setdefault(request["downstream"], set())
+    jobs.update(plan["jobs"])
+    if len(jobs) > 1:
+        key = _exclusion_key(draft, request)
+        st.multiselect("Leave out jobs", sorted(jobs), key=key, placeholder="None")
+
+
+def _needless_repeats(request: types.RepairRequest, plan: types.RepairDetail) -> int:
+    """Count the successful work that runs again on request, and not because it is out of date."""
+    repeats = [item for item in plan["items"] if item["action"] == "run_again"]
+    current = [item for item in repeats if not item["reason"].startswith("out of date")]
+    return len(current) if request["which"] == "all" else 0
 
 
 def _plan(console: Console, draft: RepairDraft, request: types.RepairRequest) -> types.RepairDetail:
@@ -127,8 +190,8 @@ def _plan(console: Console, draft: RepairDraft, request: types.RepairRequest) ->
 
 
 def _start(console: Console, draft: RepairDraft, request: types.RepairRequest) -> Result | None:
-    if draft.mark_done and not request["note"]:
-        st.error("Say why this work counts as done.", icon=":material/error:")
+    if draft.mark and not request["note"]:
+        st.error(f"Say why this work counts as {draft.mark}.", icon=":material/error:")
         return None
 
     def start(key: str) -> types.RepairDetail:
@@ -144,20 +207,16 @@ def _start(console: Console, draft: RepairDraft, request: types.RepairRequest) -
     if (started := console.carry_out(f"repair_{request['plan']}", start)) is None:
         return None
     items = counted(started["total"], "item")
-    return Result(f"Marking {items} as done" if draft.mark_done else f"Repairing {items}")
+    return Result(f"Marking {items} as {draft.mark}" if draft.mark else f"Repairing {items}")
 
 
-def _preview(console: Console, draft: RepairDraft, plan: types.RepairDetail) -> None:
+def _preview(
+    console: Console, draft: RepairDraft, request: types.RepairRequest, plan: types.RepairDetail
+) -> None:
     items, left_out = plan["items"], plan["left_out"]
     if items:
         size = f"{counted(len(items), 'item')} of {counted(len(plan['jobs']), 'job')}"
-        if draft.mark_done:
-            effect = "will count as done without running"
-        elif len(plan["jobs"]) == 1:
-            effect = "will run in this order"
-        else:
-            effect = "will run. Jobs run at the same time unless one depends on the other"
-        st.markdown(f"**{size}** {effect}.")
+        st.markdown(f"**{size}** {_effect(draft, plan)}.")
         columns = [Column("Action", _action)]
         if any(item["inputs"] for item in items):
             columns.append(Column("Inputs", _inputs, style="prose"))
@@ -166,8 +225,14 @@ def _preview(console: Console, draft: RepairDraft, plan: types.RepairDetail) -> 
         )
     elif not left_out:
         hint = " Check **Work to include**, or select other days." if draft.which else ""
-        st.info(f"The selection has no work that is left to do.{hint}", icon=":material/info:")
-    if repeats := sum(item["action"] == "run_again" for item in items):
+        wanted = "has succeeded" if draft.mark == "wrong" else "is left to do"
+        st.info(f"The selection has no work that {wanted}.{hint}", icon=":material/info:")
+    if undated := sorted({item["job"] for item in items if item["may_ignore_date"]}):
+        st.warning(
+            f"**{plain(', '.join(undated))} may process today's data** instead of the earlier "
+            "day's. Nothing in the definition reads `CHRONOS_DATE` or `run.date`."
+        )
+    if repeats := _needless_repeats(request, plan):
         st.warning(f"{counted(repeats, 'item')} already succeeded, and will be done a second time.")
     if left_out:
         is_blocked = any(work["code"] == "blocked" for work in left_out)
@@ -176,6 +241,18 @@ def _preview(console: Console, draft: RepairDraft, plan: types.RepairDetail) -> 
         work_table(console, left_out, key="left_out", filters=plan["plan"], page_size=ROWS_SHOWN)
     for warning in draft.warnings:
         st.warning(plain(format_warning(warning)))
+
+
+def _effect(draft: RepairDraft, plan: types.RepairDetail) -> str:
+    if draft.mark == "done":
+        return "will count as done without running"
+    if draft.mark == "wrong":
+        return "will be out of date, and so will any dependent work. Nothing runs yet"
+    if len(plan["jobs"]) == 1:
+        return "will run in this order" if plan["items"][1:] else "will run"
+    if plan["takes_turns"]:
+        return "will run. Each chain finishes one day before it starts the next"
+    return "will run. Jobs run at the same time unless one depends on the other"
 
 
 def _action(item: Row) -> Cell:

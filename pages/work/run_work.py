@@ -35,25 +35,31 @@ def is_handled(work: types.Work | None) -> bool:
 
 
 def can_repair(work: types.Work | None) -> bool:
-    """Return whether work is a lost fire time of a job that still exists."""
+    """Return whether work is a lost or out-of-date fire time of a job that still exists."""
     if work is None or not work["job"]:
         return False
-    return work["kind"] == "fire_time" and work["outcome"] in ("failed", "missed")
+    is_outstanding = work["outcome"] in ("failed", "missed") or work["is_out_of_date"]
+    return work["kind"] == "fire_time" and is_outstanding
 
 
 def work_banner(console: Console, run: Mapping[str, Any], work: types.Work | None) -> None:
-    """Name the later run that has taken over a run's work. Redraw the page when that changes."""
+    """Show whether a run's work is out of date or has a later run, and follow changes to that."""
     if work is None:
         return
 
     def draw() -> None:
         if read_work(console, run["id"]) != work:
             st.rerun()
+        if work["is_out_of_date"]:
+            message = f"**The work for {work['date']} is out of date:** {plain(work['reason'])}"
+            st.warning(message, icon=":material/update:")
+            return
         if (other := work["execution_id"]) == run["id"]:
             return
         ended = clock(work["completed_at"], console.zone_of(work))
+        verb = "Replaced" if run["status"] == "success" else "Repaired"
         text = {
-            "succeeded": f":green[:material/check_circle: **Repaired**] by a later run at {ended}",
+            "succeeded": f":green[:material/check_circle: **{verb}**] by a later run at {ended}",
             "open": ":blue[:material/autorenew: **Being repaired**] by a later run",
         }.get(work["outcome"], f"**Not repaired.** A later run ended as {work['outcome']}")
         with st.container(border=True, horizontal=True, vertical_alignment="center"):
@@ -65,7 +71,7 @@ def work_banner(console: Console, run: Mapping[str, Any], work: types.Work | Non
 
 
 def repair_button(console: Console, work: types.Work | None, *, is_primary: bool = True) -> None:
-    """Offer the repair of a lost fire time."""
+    """Offer the repair of a lost or out-of-date fire time."""
     if not (work and can_repair(work)):
         return
     if st.button("Repair", type="primary" if is_primary else "secondary", icon=":material/build:"):

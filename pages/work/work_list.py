@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from functools import partial
 from operator import itemgetter
 from typing import Final, TypedDict
@@ -13,7 +14,7 @@ from app.console.table import Action, Cell, Column, Item, Result, lines
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
 from pages.work.columns import Row, state_badge, work_table
-from pages.work.repair import RepairDraft, repair_rows
+from pages.work.repair import Mark, RepairDraft, repair_rows
 
 LISTED_MAX: Final = 1_000
 JOBS_IN_URL_MAX: Final = 200
@@ -32,29 +33,31 @@ def _outcome(work: Row) -> Cell:
     is_repaired = work["outcome"] == "succeeded" and work["is_repeated"]
     fires = counted(work["fires"], "fire time") if work["last_fire_time"] else ""
     kind = "manual start or event" if work["kind"] == "request" else fires
-    return lines(state_badge("repaired" if is_repaired else work["outcome"]), kind)
+    state = "repaired" if is_repaired else work["outcome"]
+    return lines(state_badge("out_of_date" if work["is_out_of_date"] else state), kind)
 
 
 OUTCOME: Final = Column("Outcome", _outcome, order=itemgetter("outcome"))
 
 
 def outstanding_list(console: Console, jobs: JobFilter, period: TimeRange) -> None:
-    """Show the failed and missed work, with the actions that repair it or mark it as done."""
+    """Show the outstanding work, with the actions that repair it or mark it as done."""
     ids = None
     if jobs["q"] or jobs["tag"] or jobs["target"]:
         matching = console.client.work.read_grid(**jobs, days=1, limit=10_000)["jobs"]
         ids = {row["job_id"] for row in matching}
+    since, until = _bounds(period)
     listed = console.client.work.list(
         job=sorted(ids) if ids and len(ids) <= JOBS_IN_URL_MAX else None,
         namespace=jobs["namespace"],
-        since=period.since or "",
-        until=period.until or "",
+        since=since,
+        until=until,
         outstanding=True,
         limit=LISTED_MAX,
     )
     actions: list[Action[Row]] = [
-        Action("Repair", partial(_confirm, console, mark_done=False)),
-        Action("Mark as done", partial(_confirm, console, mark_done=True)),
+        Action("Repair", partial(_confirm, console, mark=None)),
+        Action("Mark as done", partial(_confirm, console, mark="done")),
     ]
     work_table(
         console,
@@ -70,6 +73,15 @@ def outstanding_list(console: Console, jobs: JobFilter, period: TimeRange) -> No
         st.caption(f"Only the latest {LISTED_MAX:,} items were read. Choose a shorter time range.")
 
 
-def _confirm(console: Console, items: list[Item], *, mark_done: bool) -> Result | None:
-    draft = RepairDraft({"selection": [item.seen for item in items]}, mark_done=mark_done)
+def _bounds(period: TimeRange) -> tuple[str, str]:
+    """Return the ends of a time range. Whole days mean the work's dates, as in the grid."""
+    first, last = period.days
+    days = TimeRange.of_days(first, last, period.zone)
+    if period.start != days.start or not (period.is_live or period.end == days.end):
+        return period.since or "", period.until or ""
+    return str(first), "" if period.is_live else str(last + timedelta(days=1))
+
+
+def _confirm(console: Console, items: list[Item], *, mark: Mark | None) -> Result | None:
+    draft = RepairDraft({"selection": [item.seen for item in items]}, mark)
     return repair_rows(console, items, draft)

@@ -7,6 +7,7 @@ const LABELS = {
   repaired: "repaired",
   failed: "failed",
   missed: "missed",
+  out_of_date: "out of date",
   open: "in progress",
   queued: "queued",
   skipped: "skipped",
@@ -31,7 +32,8 @@ function element(name, properties, ...children) {
 
 const number = (value) => String(value).replace(/\B(?=(\d{3})+$)/g, ",")
 const counted = (count, noun) => `${number(count)} ${noun}${count === 1 ? "" : "s"}`
-const outstanding = ({ counts }) => (counts.failed ?? 0) + (counts.missed ?? 0)
+const outstanding = ({ counts }) => (counts.failed ?? 0) + (counts.missed ?? 0) + (counts.out_of_date ?? 0)
+const succeeded = ({ counts }) => (counts.succeeded ?? 0) + (counts.repaired ?? 0)
 const describe = ({ counts }) =>
   Object.entries(counts).map(([state, count]) => `${number(count)} ${LABELS[state]}`).join(", ") || "no runs"
 const between = (list, a, b) => (a < 0 || b < 0 ? list : list.slice(Math.min(a, b), Math.max(a, b) + 1))
@@ -142,7 +144,7 @@ class Grid {
 
   // Returns the selected cells that are still in the grid, also as ranges of days for the API.
   selection() {
-    const found = { ranges: [], size: 0, lost: 0, last: null }
+    const found = { ranges: [], size: 0, lost: 0, succeeded: 0, last: null }
     this.jobs.forEach((job, row) => {
       const days = this.selected.get(job.job_id)
       if (!days) return
@@ -152,6 +154,7 @@ class Grid {
         found.ranges.at(-1).through = day
         found.size += 1
         found.lost += this.lost[job.cells[column]]
+        found.succeeded += succeeded(this.cells[job.cells[column]])
         found.last = [row, column]
       })
     })
@@ -181,6 +184,7 @@ class Grid {
     button("clear").hidden = !selection.size
     button("job").hidden = selection.ranges.length !== 1
     button("runs").hidden = selection.size !== 1
+    button("wrong").hidden = !(this.data.mayRepair && selection.succeeded)
     for (const name of ["done", "repair"]) {
       Object.assign(button(name), { hidden: !this.data.mayRepair, disabled: !selection.size })
     }
