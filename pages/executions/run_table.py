@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -54,9 +55,17 @@ SLOW_PACE_S: Final = 30.0
 """The interval between refreshes of a search, which reads the whole history."""
 
 
-def run_table(console: Console, runs: RunFilter, *, of_one_job: bool = False) -> None:
+def run_table(
+    console: Console,
+    runs: RunFilter,
+    *,
+    of_one_job: bool = False,
+    date_of: Callable[[types.Execution], str] | None = None,
+) -> None:
     """Show the runs of a filter, and update them while its range follows the current time."""
     columns = [column for column in _columns(console) if not (of_one_job and column.title == "Job")]
+    if date_of:
+        columns.insert(0, Column("For date", date_of))
 
     def draw() -> None:
         table(

@@ -12,7 +12,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, health_label, plain, status_badge
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.live import live
+from app.console.widgets.live import live, showing_errors
 from app.console.widgets.pauses import pause_banner, pause_button
 from app.console.widgets.run_inputs import changed_inputs
 from app.console.widgets.suspension import suspension_notice
@@ -20,6 +20,7 @@ from app.console.widgets.versions import earlier_version
 from app.features.templates.marketplace import TAGS
 from app.formats.document import write_yaml
 from engine.model.jobs.job import TEMPLATE_TAG
+from engine.timing.parse import MANUALLY, is_reboot
 from pages.jobs.canaries import canary_card, canary_form
 from pages.jobs.definition import (
     definition_tab,
@@ -31,12 +32,14 @@ from pages.jobs.definition import (
 from pages.jobs.deleted_job import deleted_job_page
 from pages.jobs.job_template import template_dialog
 from pages.jobs.overview_tab import overview_tab
+from pages.jobs.periods import describe_timing
 from pages.jobs.prerequisites import blocking_prerequisite
 from pages.jobs.review import review_notice
 from pages.jobs.runs_tab import runs_tab
 from pages.jobs.statistics_tab import statistics_tab
 from pages.jobs.suggested_fixes import suggested_fixes
 from pages.jobs.why import why
+from pages.work.repair import RepairDraft, repair_form
 from pages.work.run_work import offer_repair
 
 if TYPE_CHECKING:
@@ -74,8 +77,7 @@ def render(console: Console) -> None:
         deleted_job_page(console, identity)
         return
     schedule_text = console.client.jobs.next_fires(job["id"], count=1)["words"]
-    dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
-    with header(job["name"], f"{schedule_text} · {job['schedule']}{dialect}"):
+    with header(job["name"], describe_timing(job, schedule_text)):
         _actions(console, job)
     events = {"q": job["name"], "namespace": job["namespace"]}
     live("job_state", lambda: _state(console, job["id"]), events=events)
@@ -189,9 +191,35 @@ def _more_actions(console: Console, job: types.Job) -> None:
         _confirm_delete(console, job)
 
 
-@st.dialog("Run this job now?")
+def _date_field(console: Console, job: types.Job) -> str:
+    has_dates = job["schedule"] != MANUALLY and not is_reboot(job["schedule"])
+    if not (has_dates and console.may("execution:replay", job["namespace"])):
+        return ""
+    # The browser's date field drops an incomplete date, which would start a run for today.
+    return st.text_input(
+        "For date",
+        placeholder="optional, as YYYY-MM-DD",
+        key=f"run_date_{job['id']}",
+        help="Runs that date's work as it was scheduled, with the upstream results of that date.",
+    ).strip()
+
+
 def _confirm_run(console: Console, job: types.Job) -> None:
+    _run_dialog(console, job, drafts={})
+
+
+@st.dialog("Run this job now?", width="medium")
+def _run_dialog(console: Console, job: types.Job, drafts: dict[str, RepairDraft]) -> None:
+    """Ask for a run's date or inputs. `drafts` holds each date's preview while this is open."""
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
+    if day := _date_field(console, job):
+        selection: types.WorkSelection = {"job": job["id"], "at": day}
+        draft = RepairDraft({"selection": [selection], "needs_work": True}, is_run=True)
+        with showing_errors():
+            if repair_form(console, drafts.setdefault(day, draft)):
+                console.flash(f"Started for {plain(day)}")
+                console.go("work", work_q=f"{job['namespace']}/{job['name']}")
+        return
     st.caption("The job runs once now. Its schedule is not affected.")
     offer_repair(console, job)
     inputs = changed_inputs(job, key=job["id"])

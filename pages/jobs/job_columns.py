@@ -29,6 +29,7 @@ from app.console.widgets.format import clock, health_label
 from app.console.widgets.target import MAIN_TYPES
 from pages.jobs.definition import protocol_of
 from pages.jobs.notices import notice_badges, read_notices
+from pages.jobs.periods import after_upstream
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -140,4 +141,6 @@ def _last_run(job: types.ListedJob) -> str | None:
 
 def _schedule(job: types.ListedJob) -> Cell:
     description = (job.get("words") or job["schedule"]).replace(f", {job['timezone']}", "", 1)
+    if job.get("follows_upstream"):
+        return lines(after_upstream(job), f"{description} · {job['timezone']}")
     return lines(description, f"{job['schedule']} · {job['timezone']}")

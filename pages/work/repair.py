@@ -48,6 +48,7 @@ class RepairDraft:
     Attributes:
         mark: what to record about the work, instead of running it.
         which: the initial choice of work to include. Without it, the form offers no choice.
+        is_run: whether the user asked to run this work, whatever its outcome, not to repair it.
         previewed: the request that `plan` and `warnings` belong to.
         jobs: the jobs that the previews have had, with and without downstream jobs.
     """
@@ -55,6 +56,7 @@ class RepairDraft:
     work: types.RepairRequest
     mark: Mark | None = None
     which: Which | None = None
+    is_run: bool = False
     key: str = field(default_factory=new_request_id)
     previewed: types.RepairRequest | None = None
     plan: types.RepairDetail | None = None
@@ -83,7 +85,7 @@ def repair_form(console: Console, draft: RepairDraft) -> Result | None:
     """Show the options and the preview, and return a result once the repair has started."""
     request = draft.work | _options(draft)
     preview = st.container()
-    if draft.mark:
+    if draft.mark or draft.is_run:
         plan = _plan(console, draft, request)
     else:
         more = st.expander("More options")
@@ -96,8 +98,7 @@ def repair_form(console: Console, draft: RepairDraft) -> Result | None:
         st.checkbox("Include work that may already have had its effect", key=f"force_{draft.key}")
     label = NOTE_LABELS[draft.mark]
     note = st.text_input(label, max_chars=limits.NOTE.maximum, key=f"note_{draft.key}").strip()
-    verb = "Run anyway" if _needless_repeats(request, plan) else "Start repair"
-    verb = f"Mark as {draft.mark}" if draft.mark else verb
+    verb = _verb(draft, request, plan)
     is_clicked = st.button(verb, type="primary", key="repair_confirm", disabled=not plan["items"])
     if is_click_current(is_clicked, "repair", draft.key, plan["plan"]):
         if result := _start(console, draft, request | {"note": note, "plan": plan["plan"]}):
@@ -109,8 +110,16 @@ def repair_form(console: Console, draft: RepairDraft) -> Result | None:
     return None
 
 
+def _verb(draft: RepairDraft, request: types.RepairRequest, plan: types.RepairDetail) -> str:
+    if draft.mark:
+        return f"Mark as {draft.mark}"
+    if _needless_repeats(request, plan):
+        return "Run anyway"
+    return "Run" if draft.is_run else "Start repair"
+
+
 def _options(draft: RepairDraft) -> types.RepairRequest:
-    which: Which = "outstanding"
+    which: Which = "all" if draft.is_run else "outstanding"
     if draft.which:
         choices = [choice for choice in WHICH if choice != "all" or not draft.mark]
         which = st.radio(
@@ -122,7 +131,7 @@ def _options(draft: RepairDraft) -> types.RepairRequest:
             key=f"which_{draft.key}",
         )
     downstream = draft.mark != "wrong" and st.checkbox(
-        "Include downstream jobs", not draft.mark, key=f"downstream_{draft.key}"
+        "Include downstream jobs", not (draft.mark or draft.is_run), key=f"downstream_{draft.key}"
     )
     force = bool(st.session_state.get(f"force_{draft.key}"))
     return {

@@ -94,7 +94,7 @@ def offer_repair(console: Console, job: Mapping[str, Any]) -> None:
     fires = counted(sum(work["fires"] for work in lost), "fire time is", "fire times are")
     st.warning(
         f"**{'At least ' if listed['more'] else ''}{fires} outstanding** since {lost[-1]['date']}. "
-        "A manual run uses today's date. A repair runs each fire time for its own date."
+        "A run without a date does not make up for that. A repair runs each for its own date."
     )
     if console.may("execution:replay", job["namespace"]):
         console.link("Preview the repair", "work", work_q=lost[0]["job"], repair=job["id"])

@@ -67,3 +67,27 @@ def test_a_repair_can_be_reordered_and_leave_out_a_job_that_ignores_its_date(nod
     assert [due[:10] for due in table_of(app, "planned")["Due"]] == [str(following), str(DAY)]
     press(app, "Start repair")
     assert len(finish_repairs(node)) == 2
+
+
+def run_form(node, job, day):
+    app = press(node.pages.open("jobs.job", id=job["id"]), "Run now")
+    field(app, "For date").set_value(str(day))
+    return press(app, "Run now")  # a test has no fragments, so the dialog must be opened again
+
+
+def test_a_job_runs_for_a_date_which_its_list_of_runs_shows(node):
+    job = node.create_job("sales", covers="previous-day")
+    assert "is not due yet" in unescaped_texts(run_form(node, job, "2399-01-01"))
+    assert table_of(run_form(node, job, DAY), "planned")["Date"] == [str(DAY)]
+    run_date(node, job, DAY)
+    assert "Run anyway" in buttons(run_form(node, job, DAY))
+    app = node.pages.open("jobs.job", id=job["id"], job_tab="Runs")
+    assert table_of(app, "runs")["For date"] == [str(DAY)]
+
+
+def test_a_follower_is_described_by_its_upstream(node):
+    node.create_job("extract", covers="previous-day")
+    job = node.create_job("load", schedule=None, dependencies=["extract"])
+    shown = unescaped_texts(node.pages.open("jobs.job", id=job["id"]))
+    assert "after extract" in shown
+    assert "covers the previous day" in shown
