@@ -20,7 +20,9 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.short_form import PERIOD_DEFAULTS
 from engine.model.validation.texts import texts_in
+from pages.jobs.periods import has_periods
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -61,7 +63,7 @@ def editable_fields(job: Mapping[str, Any]) -> dict[str, Any]:
 def portable_document(job: Mapping[str, Any]) -> dict[str, Any]:
     """Return a job's document without the values that are the default on every node."""
     defaults = {
-        name: value for name, value in _job_defaults().items() if name not in NODE_DEFAULT_FIELDS
+        name: value for name, value in _defaults_of(job).items() if name not in NODE_DEFAULT_FIELDS
     }
     return _without_defaults(editable_fields(job), defaults)
 
@@ -79,7 +81,7 @@ def definition_tab(console: Console, job: types.Job) -> None:
     """Show a job as YAML."""
     document = editable_fields(job)
     if not st.toggle("Show default values", key="job_defaults", bind="query-params"):
-        document = _without_defaults(document, _job_defaults())
+        document = _without_defaults(document, _defaults_of(job))
         if job.get("dispatch"):
             kind = protocol_of(job)
             document["dispatch"] = {"type": kind, kind: _target_options(console, job)}
@@ -124,6 +126,10 @@ def _target_options(console: Console, job: Mapping[str, Any]) -> dict[str, Any]:
         for name, field in protocol["schema"]["properties"].items()
     }
     return _without_defaults(job["dispatch"].get(kind) or {}, defaults)
+
+
+def _defaults_of(job: Mapping[str, Any]) -> dict[str, Any]:
+    return _job_defaults() | (PERIOD_DEFAULTS if has_periods(job) else {})
 
 
 @cache

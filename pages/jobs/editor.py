@@ -37,6 +37,7 @@ from pages.jobs.new_job import (
     requested_report,
     restored_document,
 )
+from pages.jobs.periods import after_upstream
 from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 from pages.jobs.schedule_field import is_in_words
 
@@ -260,6 +261,11 @@ def _previews(
     """Show what the job lacks, its schedule and the effect of saving. Return whether it can run."""
     if missing := missing_prerequisite(console, values):
         show_prerequisite(missing)
+    if not values["schedule"] and (values["dependencies"] or {}).get("depends_on"):
+        with card("Schedule", key="preview"):
+            st.markdown(f"**Runs {plain(after_upstream(values))}**")
+        show_save_plan(console, document, stored, can_run=not missing)
+        return not missing
     if not values["schedule"] or is_in_words(values):
         with card("Schedule", key="preview"):
             st.caption("The next fire times appear here once the schedule is complete.")

@@ -9,9 +9,11 @@ from app.console.widgets.target import EMPTY_WEBHOOK
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import unsaved_job
+from engine.model.jobs.short_form import PERIOD_DEFAULTS, lacks_own_schedule
 from engine.model.jobs.target_document import AUTH_TYPES
 from pages.jobs.job_defaults import NEW_JOB
 from pages.jobs.job_inputs import INPUT_FIELDS
+from pages.jobs.periods import COVERS, has_periods
 
 _TEXT_FIELDS: Final = (
     *("name", "namespace", "description", "schedule", "timezone", "starts_at", "ends_at"),
@@ -31,6 +33,8 @@ def form_values(
     """
     webhook = EMPTY_WEBHOOK | {"method": "GET"}
     values = NEW_JOB | {"enabled": False, "webhook": webhook}
+    if has_periods(document):
+        values |= PERIOD_DEFAULTS
     if stored:
         values |= {name: stored[name] for name in ("name", "namespace", "enabled")}
     fields = dict(document)
@@ -46,6 +50,8 @@ def form_values(
             section[name] = value if _is_shown_as_written(path, value) else _parsed(path, value)
         except (InvalidDocument, KeyError):
             not_shown.append(path)
+    if lacks_own_schedule(document):  # the document of a follower has its upstream's schedule
+        values["schedule"] = ""
     return values, not_shown
 
 
@@ -53,8 +59,10 @@ def _is_shown_as_written(path: str, value: Any) -> bool:
     """Return whether a field's widgets accept this value, whether or not it is valid."""
     if path in _TEXT_FIELDS:
         return isinstance(value, str)
-    if path == "repeatable":  # parsed alone, it would lack its guarantee
+    if path in ("repeatable", "follows_upstream", "latest_only"):  # some are invalid on their own
         return isinstance(value, bool)
+    if path == "covers":
+        return value in ("", *COVERS)
     if path in INPUT_FIELDS:
         return True
     if not isinstance(value, dict):

@@ -18,13 +18,12 @@ from engine.model.jobs.job import (
     Sensitivity,
 )
 from engine.model.jobs.success_condition import has_response
-from pages.jobs.dependencies import dependencies
 from pages.jobs.job_defaults import needs_attention
 from pages.jobs.regions import region_config
 
 BEHAVIOUR = (
     *("concurrency", "guarantee", "missed_run_policy", "catch_up_window", "timeout"),
-    *("retry_policy", "semaphores", "on_full", "dependencies", "after_last_run"),
+    *("retry_policy", "semaphores", "on_full", "after_last_run"),
     *("region_config", "anomaly_sensitivity", "pause_after_failures"),
 )
 GUARANTEES = {
@@ -36,17 +35,17 @@ AFTER_LAST_RUN = {"keep": "stays", "delete": "is deleted"}
 WHEN_FULL = {"wait": "waits for its turn", "skip": "is skipped"}
 
 
-def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -> dict[str, Any]:
-    """Return the widget arguments of a field whose default depends on the target type.
+def _field_with_default(draft: Draft, name: str, value: Any, default: Any) -> dict[str, Any]:
+    """Return the widget arguments of a field whose default depends on other fields.
 
-    `command_value` is the default for a new command job, and None for other jobs. It applies only
-    if the user has entered no other value.
+    `default` is that of a new command job, or of a job that now gets periods, and otherwise None.
+    It applies only if the user has entered no other value.
     """
     field = draft.field(name)
-    if command_value is None:
+    if default is None:
         return {"value": value, **field}
     typed = st.session_state.get(field["key"], value)
-    return {"value": command_value if typed == value else typed, **draft.field(f"command_{name}")}
+    return {"value": default if typed == value else typed, **draft.field(f"{name}_{default}")}
 
 
 def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
@@ -63,14 +62,14 @@ def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
         ),
         "as_cron": st.checkbox(
             "Belongs to its machine, as under cron",
-            **_field_for_target(
+            **_field_with_default(
                 draft, "as_cron", bool(draft.base.get("as_cron")), defaults.get("as_cron")
             ),
             help="It needs no slot, and follows Missed runs while its worker is away.",
         ),
         "repeatable": st.checkbox(
             "A repair may repeat it after a timeout or a success",
-            **_field_for_target(
+            **_field_with_default(
                 draft, "repeatable", bool(draft.base.get("repeatable")), defaults.get("repeatable")
             ),
             help="Otherwise, a command that is never sent again is repeated only by force.",
@@ -80,13 +79,13 @@ def _cron_fields(draft: Draft, defaults: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Show the Behaviour section, and return its values. `defaults` are the target type's."""
+    """Show the Behaviour section, and return its values. `defaults` follow from other fields."""
     stored = draft.base
     policy = stored["retry_policy"]
     command_attempts = defaults.get("retry_policy", {}).get("max_attempts")
 
     def choice(name: str, options: list[str]) -> dict[str, Any]:
-        field = _field_for_target(draft, name, stored[name], defaults.get(name))
+        field = _field_with_default(draft, name, stored[name], defaults.get(name))
         return {"options": options, "index": options.index(field.pop("value")), **field}
 
     has_condition = bool(stored.get("success_condition")) or has_error(draft, "success_condition")
@@ -128,7 +127,7 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
         with row[2]:
             timeout = st.text_input(
                 "Timeout",
-                **_field_for_target(draft, "timeout", stored["timeout"], defaults.get("timeout")),
+                **_field_with_default(draft, "timeout", stored["timeout"], defaults.get("timeout")),
             )
             show_field_error(draft, "timeout")
         after_last_run = choice_field(
@@ -144,7 +143,7 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
             "Attempts",
             1,
             limits.ATTEMPTS.maximum,
-            **_field_for_target(draft, "attempts", int(policy["max_attempts"]), command_attempts),
+            **_field_with_default(draft, "attempts", int(policy["max_attempts"]), command_attempts),
             help=(
                 "With the default attempts and waits, a job is not retried after a permanent "
                 "error, such as HTTP 404."
@@ -163,11 +162,9 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
         shared = _success_condition_field(draft, protocol) | _semaphore_fields(draft)
         shared |= _cron_fields(draft, defaults) if protocol == COMMAND else {}
         monitoring = _monitoring_fields(draft)
-        awaited = dependencies(draft)
         regions = region_config(draft)
     return {
         **shared,
-        "dependencies": awaited,
         "region_config": regions,
         "concurrency": concurrency,
         "guarantee": guarantee,

@@ -22,8 +22,9 @@ from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN, is_secret_reference, is_sensitive
 from engine.model.credentials.references import SECRETS
+from engine.model.jobs.following import COPIED_FIELDS
 from engine.model.jobs.job import HEARTBEAT
-from engine.model.jobs.short_form import expanded
+from engine.model.jobs.short_form import PERIOD_DEFAULTS, SHORT_FIELDS, expanded, lacks_own_schedule
 from engine.model.targets import PROTOCOLS
 from pages.jobs.definition import editable_fields, protocol_of
 from pages.jobs.form_values import form_values
@@ -31,13 +32,14 @@ from pages.jobs.job_basics import basic_fields
 from pages.jobs.job_behaviour import behaviour_fields
 from pages.jobs.job_defaults import target_defaults
 from pages.jobs.job_inputs import INPUT_FIELDS, input_fields
-from pages.jobs.job_timing import TIMING, timing_fields
+from pages.jobs.job_timing import TIMING, chain_fields, timing_fields
+from pages.jobs.periods import has_periods
 from pages.jobs.schedule_field import schedule_field
 
 FIELDS: Final = (
     *("name", "namespace", "description", "tags", *TIMING, *INPUT_FIELDS),
     *("guarantee", "success_condition", "catch_up_window", "timeout", "retry_policy"),
-    *("semaphores", "dependencies", "region_config", "mail_output"),
+    *("semaphores", "dependencies", "region_config", "mail_output", "covers"),
     *(f"webhook.{name}" for name in ("url", "headers", "body", "auth", "connection", "accepted")),
     *(f"webhook.{name}" for name in ("success_codes", "retry_codes", "status_url", "cloudevent")),
     *("webhook.follow_redirects", "webhook.signing_keys"),
@@ -68,7 +70,8 @@ def job_form(
     key = draft.field("not_shown")["key"]
     if not draft.base:
         with suppress(InvalidDocument):  # saving reports it
-            if (full := expanded(document, enabled=not stored or stored["enabled"])) != document:
+            if SHORT_FIELDS.intersection(document):
+                full = expanded(document, enabled=not stored or stored["enabled"])
                 draft.text, document = text_with(draft.text, full), dict(full)
         draft.base, st.session_state[key] = form_values(job_fields(document), stored)
     if not_shown := st.session_state[key]:
@@ -81,6 +84,7 @@ def job_form(
     start = _Start(draft.text, document, values | {name: draft.base[name] for name in TIMING})
     start = st.session_state.setdefault(draft.field("start")["key"], start)
     edited = _with_edits(start.document, start.values, values)
+    edited = _with_implied_edits(edited, start.values, values)
     if any(values.get(name) != start.values.get(name) for name in _TARGETS):
         edited.pop("dispatch" if "webhook" in values else "webhook", None)
     if accepted.keys() & _TARGETS and protocol_of(accepted) != protocol_of(values):
@@ -121,6 +125,7 @@ def _fields(
         values |= target(console, draft, values["namespace"])
     with card("When", key="when"):
         above_options = st.container(gap="xsmall")
+        values |= chain_fields(draft)
         values |= timing_fields(console, draft)
         with above_options:
             timing, accepted = schedule_field(console, draft, values)
@@ -128,11 +133,28 @@ def _fields(
     defaults = (
         target_defaults(protocol, draft.base) if is_new and "dispatch" not in draft.base else {}
     )
+    if has_periods(values | timing) and not has_periods(draft.base):
+        defaults |= PERIOD_DEFAULTS
     with more:
         values |= behaviour_fields(draft, protocol, defaults)
         if protocol not in (HEARTBEAT, "report"):
             values |= input_fields(draft)
     return values | timing, accepted
+
+
+def _with_implied_edits(
+    edited: dict[str, Any], before: Mapping[str, Any], values: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Make the document mean what the form shows, once a schedule or period comes or goes."""
+    was_follower, is_follower = lacks_own_schedule(before), lacks_own_schedule(values)
+    if is_follower and not was_follower:
+        edited = {name: value for name, value in edited.items() if name not in COPIED_FIELDS}
+    elif was_follower and not is_follower:
+        edited = edited | {"schedule": values["schedule"]}
+        edited.pop("follows_upstream", None)
+    if has_periods(values) != has_periods(before):  # omitted, they would change
+        edited = edited | {name: values[name] for name in PERIOD_DEFAULTS}
+    return edited
 
 
 def _with_edits(written: Any, before: Any, after: Any) -> Any:

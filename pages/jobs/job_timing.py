@@ -10,7 +10,9 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.moments import HELP, read_moment
 from app.console.widgets.target import choice_field, has_error, show_field_error, text_field
+from pages.jobs.dependencies import dependencies
 from pages.jobs.job_defaults import needs_attention
+from pages.jobs.periods import COVERS
 
 TIMING = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at"),
@@ -30,6 +32,38 @@ CLOSED = {
     "next": "runs on the next open day",
     "previous": "runs on the last open day before",
 }
+
+
+def chain_fields(draft: Draft) -> dict[str, Any]:
+    """Show the section for a job's period and dependencies, and return its values by job field."""
+    is_set = any(draft.base.get(name) for name in ("covers", "latest_only"))
+    is_open = is_set or has_error(draft, "covers") or needs_attention(draft, ["dependencies"])
+    with st.expander("Period and dependencies", expanded=is_open):
+        return _period_fields(draft) | {"dependencies": dependencies(draft)}
+
+
+def _period_fields(draft: Draft) -> dict[str, Any]:
+    """Show the fields that say which period a run works on, and return those that are set."""
+    choices, row = ["", *COVERS], st.columns(2, vertical_alignment="bottom")
+    covers = row[0].selectbox(
+        "Each run covers",
+        choices,
+        choices.index(draft.base.get("covers", "")),
+        **draft.field("covers"),
+        format_func=lambda name: COVERS.get(name, "not set"),
+        help="Each period gets one scheduled run, which has its first day as `CHRONOS_DATE`. "
+        "Unless this is set, a job without a schedule covers what its upstream job does.",
+    )
+    latest_only = row[1].checkbox(
+        "Repair only the latest run",
+        draft.base.get("latest_only", False),
+        **draft.field("latest_only"),
+        help="For a job that always processes the present state, such as a full refresh. "
+        "A repair marks its earlier fire times as done.",
+    )
+    show_field_error(draft, "covers")
+    values = {"covers": covers, "latest_only": latest_only}
+    return {name: value for name, value in values.items() if value}
 
 
 def timing_fields(console: Console, draft: Draft) -> dict[str, Any]:

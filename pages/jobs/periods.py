@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from app.console.session import Console
 from engine.core.clock import from_datetime
+from engine.model.jobs.short_form import lacks_own_schedule
 from engine.timing.periods import Covers, Dates
 
 if TYPE_CHECKING:
@@ -21,6 +22,11 @@ COVERS: Final = {
     "previous-month": "the previous month",
 }
 MOVED_RUNS_MAX: Final = 1_000
+
+
+def has_periods(document: Mapping[str, Any]) -> bool:
+    """Return whether `PERIOD_DEFAULTS` apply to a job."""
+    return bool(document.get("covers")) or lacks_own_schedule(document)
 
 
 def after_upstream(job: Mapping[str, Any]) -> str:

@@ -18,6 +18,7 @@ from app.sdk.chronos_client.course import data_of
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_timing
 from pages.jobs.job_timing import TIMING
+from pages.jobs.periods import after_upstream
 from pages.jobs.plans import confirm_plan
 
 _EXAMPLE: Final = "every weekday at 7:30"
@@ -43,16 +44,22 @@ def schedule_field(
         Anything but the grammar's complete reading of a schedule is only proposed.
     """
     field = draft.field("schedule")
+    has_upstream = bool(values["dependencies"] and values["dependencies"]["depends_on"])
     text = st.text_input(
         "Schedule",
         draft.base["schedule"],
         **field,
-        placeholder=f"{_EXAMPLE}, or 30 7 * * 1-5",
+        placeholder=after_upstream(values) if has_upstream else f"{_EXAMPLE}, or 30 7 * * 1-5",
         help="Plain English, a cron expression, @daily, @every 90s or @at 2027-01-01T09:00:00Z. "
-        "Separate several cron expressions with semicolons. To change another job, leave Name "
-        "empty and write, for example: move nightly-backup to 7am.",
+        "Separate several cron expressions with semicolons. A job with dependencies needs no "
+        "schedule. To change another job, leave Name empty "
+        "and write, for example: move nightly-backup to 7am.",
     )
     typed = {"schedule": text}
+    if has_upstream and not text.strip():
+        st.caption("It has the fire times, time zone and calendar of its upstream job.")
+        show_field_error(draft, "schedule")
+        return {"schedule": ""}, {}
     if not is_in_words({**values, **typed}):
         show_field_error(draft, "schedule")
         return typed, {}

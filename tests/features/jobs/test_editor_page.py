@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 from streamlit.testing.v1 import AppTest
@@ -270,3 +271,46 @@ def test_saving_the_form_keeps_the_jobs_metrics(node: PageNode) -> None:
     press(field(app, "Schedule").set_value("@weekly").run(), "Save")
     saved = node.client.jobs.read(job_id)
     assert (saved["schedule"], saved["metrics"]) == ("@weekly", metrics)
+
+
+def select(app: AppTest, label: str, value: str) -> AppTest:
+    return next(box for box in app.selectbox if box.label == label).set_value(value).run()
+
+
+def saved(node: PageNode, app: AppTest, name: str) -> Any:
+    press(app, "Save")
+    return node.client.jobs.read(f"default/{name}")
+
+
+def test_saving_an_unchanged_chain_with_periods_changes_nothing(node: PageNode) -> None:
+    monthly = {"schedule": "0 2 1 * *", "covers": "previous-month", "timezone": "Asia/Tokyo"}
+    first = node.create_job("monthly", concurrency="forbid", latest_only=True, **monthly)
+    follower = node.create_job("after-monthly", schedule=None, dependencies=["monthly"])
+    for job in (first, follower):
+        app = node.pages.open("jobs.editor", id=job["id"])
+        assert not app.warning
+        assert DRAFT not in texts(app)
+        assert saved(node, app, job["name"])["version"] == 1
+    copy = saved(node, node.pages.open("jobs.editor", copy=first["id"]), "monthly-copy")
+    assert copy["concurrency"] == "forbid"
+
+
+def test_a_job_follows_its_upstream_while_its_schedule_is_empty(node: PageNode) -> None:
+    node.create_job("source", timezone="Asia/Tokyo")
+    app = new_job_form(node, "sink")
+    field(app, "Schedule").set_value("")
+    job = saved(node, field(app, "Depends on jobs").set_value("source").run(), "sink")
+    assert (job["timezone"], job["concurrency"]) == ("Asia/Tokyo", "queue")
+    for schedule in ("30 2 * * *", ""):
+        app = node.pages.open("jobs.editor", id=job["id"])
+        job = saved(node, field(app, "Schedule").set_value(schedule).run(), "sink")
+        assert job.get("follows_upstream", False) == (not schedule)
+
+
+def test_covers_brings_its_defaults_unless_the_user_chooses_others(node: PageNode) -> None:
+    app = select(new_job_form(node, "daily"), "Each run covers", "previous-day")
+    job = saved(node, select(app, "Overlap", "forbid"), "daily")
+    policies = job["concurrency"], job["missed_run_policy"]
+    assert (job["covers"], *policies) == ("previous-day", "forbid", "execute_all")
+    app = select(node.pages.open("jobs.editor", id=job["id"]), "Each run covers", "")
+    assert "covers" not in saved(node, app, "daily")
