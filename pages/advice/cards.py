@@ -116,7 +116,7 @@ def _summary(row: types.RankedRecommendation) -> None:
 def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> None:
     jobs, job_id, part, schedule = console.client.jobs, row["job_id"], row["part"], row["schedule"]
     if row["change"] and not (row["managed_in_git"] or row["dismissed"]):
-        may_try = schedule is not None and row["enabled"]
+        may_try = schedule is not None and row["enabled"] and schedule.get("allows_trial", True)
         if schedule and may_try:
             is_primary = schedule["needs_trial"]
             trial_button(

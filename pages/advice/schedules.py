@@ -103,5 +103,6 @@ def _unchanged_schedule(console: Console, job: types.Job, advice: types.Recommen
     with card("Schedule", key="suggestion"):
         st.markdown(f"Current &nbsp; `{advice['schedule']}`")
         st.caption(plain(f"No change is suggested: {advice['why']}."))
-        if console.may("job:update", job["namespace"]) and not job.get("canary"):
+        may_try = advice.get("allows_trial", True) and not job.get("canary")
+        if may_try and console.may("job:update", job["namespace"]):
             trial_button(console, job["id"], job["version"], job["schedule"], "Try another time")

@@ -46,6 +46,7 @@ from app.features.advice.schemas import (
     WhatIf,
 )
 from app.features.advice.writes import AdviceWrites
+from app.features.canaries.trials import FOLLOWS_UPSTREAM, allows_trial
 from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
@@ -246,6 +247,7 @@ def _document(services: Services, job: Job) -> Recommendations:
         "recommendations": advice.recommendations,
         "applied": next(iter(applied(services, job_id=job.id)), None),
         "last_trial": last_trial(services, job),
+        "allows_trial": allows_trial(services.context.view, job),
     }
 
 
@@ -265,7 +267,9 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
         return _describe(row)
     hours = set(hours_of_day(runs).tolist())
     ending = last_trial(services, job, within=2)
+    may_try = allows_trial(services.context.view, job)
     reasons = {
+        FOLLOWS_UPSTREAM: job.spec.follows_upstream,
         f"not enough data: {len(runs)} runs, and {MIN_HISTORY} are needed": len(runs) < MIN_HISTORY,
         FAILED: advice.result and advice.result.has_failed,
         STILL_RUNNING: not advice.is_complete,
@@ -275,12 +279,15 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
         "a canary or trial is in progress": services.view.canary(job.id),
         "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
         f"its trial has ended: {ending}": ending,
+        "past runs confirm no other time, and its period or its followers rule out a trial": (
+            not may_try and advice.result and any(not move.backtest for move in advice.result.moves)
+        ),
         "its duration, dependencies, calendar or deadlines rule out every better time": (
             advice.result and advice.result.moves
         ),
         "the schedule has no times of day that could be moved": hours_of(job.spec.timing) is None,
         "it has only run at one hour, and no other job shows a problem then; a trial can compare "
-        "another time": len(hours) == 1,
+        "another time": len(hours) == 1 and may_try,
     }
     otherwise = "no move is expected to make its runs faster or more reliable"
     return next((reason for reason, holds in reasons.items() if holds), otherwise)

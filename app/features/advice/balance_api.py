@@ -186,10 +186,10 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
 
 
 def _movable_window_us(job: Job) -> int:
-    """Return how far the balancer may delay a job: 0 with a random start or a calendar."""
+    """Return how far the balancer may delay a job: 0 for a follower, random start or calendar."""
     spec = job.spec
     is_fixed = spec.window_start is WindowStart.FIXED and not spec.calendar
-    return spec.window_us if is_fixed else 0
+    return spec.window_us if is_fixed and not spec.follows_upstream else 0
 
 
 def _lead_us(view: View, job: Job, now_us: int) -> int:

@@ -319,6 +319,7 @@ class PlannedWeek:
             and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
             and (waits := dependent.spec.dependencies)
             and dependent.spec.has_schedule
+            and not dependent.spec.follows_upstream
             and _waits_for_all(dependent)
             and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
             and self._conditions(dependent) == self._conditions(job)
@@ -335,6 +336,7 @@ class PlannedWeek:
         """Return the delays that a job's hours and its other constraints allow."""
         times, spec = times_of_day(job.spec.timing), job.spec
         reasons = {
+            "they have the fire times of an upstream job": spec.follows_upstream,
             "they are workflows, or start other jobs": spec.is_workflow
             or starts_others(self._view, job),
             "the schedule is not a single cron expression": not times or spec.schedule_inputs,

@@ -12,7 +12,7 @@ from analytics.advice.gains import Gain
 from app.features.advice.analysis import Analyst
 from app.features.advice.analysis_messages import JobResult, MoveOption
 from app.features.advice.schemas import RankedRecommendation
-from app.features.canaries.trials import move_obstacle
+from app.features.canaries.trials import allows_trial, move_obstacle
 from app.node.services import Services
 from app.writes.job_checks import repository_of
 from engine.model.jobs.job import Job
@@ -96,6 +96,8 @@ def allowed_moves(services: Services, job: Job, result: JobResult) -> Iterator[M
     """Yield the recommended moves that respect the job's dependencies, calendar and deadlines."""
     view, now_us = services.context.view, services.clock.now_us()
     for move in result.moves:
+        if move.backtest is None and not allows_trial(view, job):  # nothing could confirm it
+            continue
         spec = structs.replace(job.spec, schedule=move.schedule)
         if not move_obstacle(view, job, spec, result.slow_us, now_us):
             yield move
@@ -142,5 +144,6 @@ def _current(
             "added_hours": sorted({time // 3600 for time in move.new_times_s}),
             "tested_runs": move.backtest["judged"] if move.backtest else 0,
             "needs_trial": move.backtest is None,
+            "allows_trial": allows_trial(services.context.view, job),
         }
     return cast(RankedRecommendation, row)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, NotRequired
 
 from pydantic import Field
 
@@ -88,6 +88,8 @@ class RecommendedSchedule(ResponseModel):
     tested_runs: int
     needs_trial: bool
     """Whether the job's history does not show how it does at the suggested time."""
+    allows_trial: NotRequired[Annotated[bool, Field(default=True)]]
+    """False for a job with `covers`, and in a chain that shares one schedule."""
 
 
 class RecommendedRetries(ResponseModel):
@@ -214,6 +216,8 @@ class Recommendations(ResponseModel):
     applied: AppliedRecommendation | None
     last_trial: str
     """How the job's latest trial ended. Empty if none has."""
+    allows_trial: NotRequired[Annotated[bool, Field(default=True)]]
+    """False for a job with `covers`, and in a chain that shares one schedule."""
 
 
 class TrialRequest(ApiModel):

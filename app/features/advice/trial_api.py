@@ -16,7 +16,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.advice.outcomes import TRIAL_PREFIX, version_comment
 from app.features.advice.ranking import advice_for, allowed_moves
 from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
-from app.features.canaries.trials import move_obstacle, start_delay_us
+from app.features.canaries.trials import allows_trial, move_obstacle, start_delay_us
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
@@ -131,5 +131,7 @@ def _why_no_trial(services: Services, job: Job) -> str:
         return "it is disabled; enable it first"
     if repository_of(services.context.view, job):
         return "it is managed in Git; change its schedule there"
+    if not allows_trial(services.context.view, job):
+        return "it has covers, or is in a chain that shares one schedule; edit its schedule instead"
     is_shared = job.spec.runs_elsewhere or job.spec.region_config
     return "this cluster alone does not decide when it runs" if is_shared else ""

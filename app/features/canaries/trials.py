@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterator
 from itertools import pairwise
 from statistics import median
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from app.features.notifications.rules import deadlines, rules_of
 from engine.core.ids import Instant, JobId
@@ -16,6 +16,14 @@ from engine.timing.moves import find_move
 
 if TYPE_CHECKING:
     import pyarrow as pa
+
+FOLLOWS_UPSTREAM: Final = "it has the fire times of its upstream job"
+
+
+def allows_trial(view: View, job: Job) -> bool:
+    """Return whether a job may alternate between two times. A period or a follower needs one."""
+    has_followers = any(user.spec.follows_upstream for user in view.waited_for_by(job.id))
+    return not (job.spec.covers or job.spec.follows_upstream or has_followers)
 
 
 def move_obstacle(
@@ -36,6 +44,8 @@ def move_obstacle(
         now_us: the current time.
         planned: as for `move_conflicts`.
     """
+    if job.spec.follows_upstream:
+        return FOLLOWS_UPSTREAM
     found = find_move(job.spec.timing, new.timing, job.id, now_us)
     if found is None:
         return (

@@ -428,3 +428,14 @@ async def test_many_changes_in_one_day_leave_it_one_run(nights):
         await nights.call("POST", f"{JOB}/canary/{action}")
     await nights.run_for(48, {})
     assert nights.hours() == [2, 22]
+
+
+@pytest.mark.parametrize("patch", [{"covers": "day"}, {"schedule": None, "dependencies": ["feed"]}])
+async def test_no_trial_is_proposed_for_a_period_or_a_follower(nights, patch):
+    await nights.create("feed", "0 2 * * *")
+    await nights.call("PATCH", JOB, patch)
+    await nights.evaluate()
+    advice = await nights.call("GET", ADVICE)
+    assert (advice["suggested_schedule"], advice["allows_trial"]) == (None, False)
+    assert "upstream job" in advice["why"] or "rule out a trial" in advice["why"]
+    await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 4 * * *"}, 409)
