@@ -18,12 +18,15 @@ from engine.core.alarms import Alarm
 from engine.core.english import counted
 from pages.jobs.notices import KINDS, NOTICES_MAX, notice_link, read_notices
 from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
+from pages.work.run_work import can_repair
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 ROWS_MAX: Final = 8
 NAMES_MAX: Final = 3
+REPAIR_PERIOD: Final = "30d"
+WORK_MAX: Final = 1_000
 _SECONDS: Final = len("2027-03-12T02:00:00")
 GROUPS: Final = {
     "anomaly": ("jobs have anomalies", Link("anomalies", {})),
@@ -59,6 +62,7 @@ def needs_attention(console: Console, data: types.Overview, status: types.Cluste
     problems = [
         *_unrecorded_alarms(status, incidents),
         *sorted(rows, key=lambda row: (row.id not in answered, row.since or ""), reverse=True),
+        *_work_to_repair(console, data, _failing_jobs(data, incidents, notices)),
         *_notices(notices, incidents),
     ]
     actions: list[Action[Problem]] = incident_actions(console, attrgetter("incident"))
@@ -122,12 +126,47 @@ def _unrecorded_alarms(
             yield Problem(message, badge("new", "red"), title, Link("cluster", {}), details)
 
 
+def _jobs_with_losses(
+    incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
+) -> set[str]:
+    """Return the IDs of the jobs that have an incident about failed or missed runs."""
+    losses = {row["id"] for row in incidents if row["kind"] in ("failed", "missed")}
+    return {notice["job_id"] for notice in notices if notice["id"] in losses}
+
+
+def _failing_jobs(
+    data: types.Overview, incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
+) -> set[str]:
+    """Return the IDs of the jobs whose failures have a row."""
+    rows: list[Mapping[str, Any]] = [*data.get("failing", []), *data["attention"]]
+    unrecorded = {row["job_id"] for row in rows if row["status"] != "late"}
+    return unrecorded | _jobs_with_losses(incidents, notices)
+
+
+def _work_to_repair(console: Console, data: types.Overview, failing: set[str]) -> Iterator[Problem]:
+    """Yield one row for the outstanding fire times of all jobs that are no longer failing."""
+    if data.get("failing_total", 0) > len(failing):  # it is unknown which jobs have recovered
+        return
+    listed = console.client.work.list(
+        namespace=console.namespace, since=REPAIR_PERIOD, outstanding=True, limit=WORK_MAX
+    )
+    works = [work for work in listed["work"] if can_repair(work) and work["job_id"] not in failing]
+    if not works:
+        return
+    runs = counted(sum(work["fires"] for work in works), "run")
+    state = "Out of date" if all(work["is_out_of_date"] for work in works) else "Recovered"
+    title = f"{state}; {'at least ' if listed['more'] else ''}{runs} to repair"
+    jobs = [*dict.fromkeys(work["job"].removeprefix("default/") for work in works)]
+    link = Link("work", {"work_view": "List", "since": REPAIR_PERIOD})
+    since = works[-1]["scheduled_time"]
+    yield Problem("repair", badge("to repair", "orange"), title, link, _names(jobs), since)
+
+
 def _unrecorded_failures(
     data: types.Overview, incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
 ) -> Iterator[Problem]:
     """Yield the failures without an incident, as of a disabled job or after a user resolved it."""
-    losses = {row["id"] for row in incidents if row["kind"] in ("failed", "missed")}
-    listed = {notice["job_id"] for notice in notices if notice["id"] in losses}
+    listed = _jobs_with_losses(incidents, notices)
     rows: list[Mapping[str, Any]] = [*data.get("failing", []), *data["attention"]]
     for row in rows:
         if row["status"] != "late" and row["job_id"] not in listed:

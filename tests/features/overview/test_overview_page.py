@@ -10,13 +10,14 @@ import pytest
 from app.api.problems import answer
 from app.node.health import alarm_fields
 from engine.core.alarms import Alarm
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, to_datetime
 from engine.model.incident import AlertKind
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
 from tests.engine.history.events import make_finding
 from tests.features.workflows.test_api import FakeLeader
+from tests.kit.dated_runs import run_date
 from tests.kit.incidents import incident
 from tests.kit.page_node import (
     PageNode,
@@ -205,3 +206,14 @@ def test_an_anomaly_that_began_with_an_incident_has_no_row(node, days_before, st
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(failure,)))
     node.door.store.apply(RecordFindings(findings=(anomaly,)))
     assert inbox(node)["State"] == states
+
+
+def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) -> None:
+    job = node.create_job("nightly", enabled=True)
+    day = to_datetime(node.door.store.now_us() - 3 * DAY_US).date()
+    run_date(node, job, day, AttemptOutcome.FAILED)
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    assert inbox(node).texts("Needs attention") == [["Recovered; 1 run to repair", "nightly"]]
+    assert len(node.requests("GET", "work")) == 1
+    run_date(node, job, day)
+    assert inbox(node).ids == []
