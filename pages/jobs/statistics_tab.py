@@ -45,6 +45,8 @@ def statistics_tab(console: Console, job: types.Job) -> None:
     stats = console.client.jobs.read_statistics(job["id"], since=period.since, until=period.until)
     if not stats["runs"]:
         summary.caption("No scheduled run has ended in this time range.")
+        if job.get("covers"):  # its periods may all have been run by a repair
+            metric_charts(console, job, period)
         return
     runs = RunFilter(period, job=job["id"], where=COUNTED)
     with summary.container(horizontal=True, vertical_alignment="center"):

@@ -35,13 +35,13 @@ class Pipeline:
     """`done` and `failing` have requests as `JOB/DAY`. Those in `slow` get no response yet.
 
     `unanswered` maps requests to the outcome with which their attempt ends instead. Without
-    `responds`, no request gets a response.
+    `responds`, no request gets a response. Every response reports `metrics`.
     """
 
     def __init__(self, door, client):
         self.door, self.client, self.view = door, client, door.store.view
         self.done, self.failing, self.slow = [], set(), set()
-        self.unanswered, self.responds = {}, True
+        self.unanswered, self.responds, self.metrics = {}, True, {}
         self._leads_since = 0
         self._events = 0
         door.store.subscribe(self._count_events)
@@ -203,7 +203,9 @@ class Pipeline:
             outcome=AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS,
             status_code=500 if fails else 200,
             error="HTTP 500" if fails else "",
-            report=AttemptReport(outputs={"file": request.replace("/", "_")}),
+            report=AttemptReport(
+                outputs={"file": request.replace("/", "_")}, metrics={**self.metrics}
+            ),
         )
 
 

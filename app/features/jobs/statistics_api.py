@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache, partial
 from typing import Annotated, Final
 
 from fastapi import Depends, Query
@@ -26,8 +27,9 @@ from app.features.jobs.statistics_schemas import (
     Summary,
     WeekHour,
 )
+from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.history.queries.history import Queries
+from engine.core.ids import Instant
 from engine.history.readable import Ended
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, SampleMoments
@@ -52,7 +54,7 @@ async def read_statistics(
     services = services_of(request)
     ended = _period(since, until)
     job = find_job(services, ref)
-    document = await run_in_threadpool(_statistics, services.queries, job, ended)
+    document = await run_in_threadpool(_statistics, services, job, ended)
     document["notice"] = window_notice(services.history, ended.ended_since or 0)
     return fetched(request, document)
 
@@ -68,7 +70,7 @@ async def list_job_metrics(
     """List a job's metrics, CPU time and peak memory, each with a summary and its latest values."""
     services = services_of(request)
     job, ended = find_job(services, ref), _period(since, until)
-    metrics = await run_in_threadpool(_metrics, services.queries, job, ended, runs)
+    metrics = await run_in_threadpool(_metrics, services, job, ended, runs)
     return fetched(request, {"metrics": metrics})
 
 
@@ -78,8 +80,25 @@ def _period(since: str | None, until: str | None) -> Ended:
     )
 
 
-def _metrics(queries: Queries, job: Job, ended: Ended, most: int) -> list[MetricSummary]:
-    rows = queries.metric_statistics(job.id, most, ended)
+def _current_runs(services: Services, job: Job, ended: Ended) -> list[str]:
+    """Return the ID of the latest successful run of each of a job's periods."""
+    runs, dates = services.queries.measured_runs(job.id, ended.ended_since), job.dates
+    by_period = {
+        dates.position_of(fire_us, services.view.original_time(job, fire_us)): run_id
+        for run_id, fire_us in runs
+    }
+    return [*by_period.values()]
+
+
+def _date_of(services: Services, job: Job, fire_us: Instant) -> str:
+    original_us = services.view.original_time(job, fire_us) if job.spec.covers else 0
+    return str(job.dates.date_of(fire_us, original_us))
+
+
+def _metrics(services: Services, job: Job, ended: Ended, most: int) -> list[MetricSummary]:
+    current = _current_runs(services, job, ended) if job.spec.covers else None
+    rows = services.queries.metric_statistics(job.id, most, ended, current)
+    date_of = cache(partial(_date_of, services, job))
     return [
         {
             "name": name,
@@ -90,15 +109,22 @@ def _metrics(queries: Queries, job: Job, ended: Ended, most: int) -> list[Metric
             "p95": p95,
             "max": highest,
             "latest": [
-                {"execution_id": run_id, "scheduled_time": rfc3339(at_us), "value": value}
-                for at_us, run_id, value in latest
+                {
+                    "execution_id": run_id,
+                    "scheduled_time": rfc3339(at_us),
+                    "value": value,
+                    "date": date_of(at_us),
+                    "is_repeat": is_repeat,
+                }
+                for at_us, run_id, value, is_repeat in latest
             ],
         }
         for name, count, lowest, (p50, p95), highest, latest in rows
     ]
 
 
-def _statistics(queries: Queries, job: Job, ended: Ended) -> JobStatistics:
+def _statistics(services: Services, job: Job, ended: Ended) -> JobStatistics:
+    queries = services.queries
     week = queries.week_profile(job.id, ended)
     table = queries.runs_of_jobs([job.id], LATEST_RUNS, ended, scheduled_only=False)
     latest = Runs.of_table(table, job.spec.timezone).only(slice(-LATEST_RUNS, None))
@@ -112,7 +138,7 @@ def _statistics(queries: Queries, job: Job, ended: Ended) -> JobStatistics:
         "failure_rate": stats.failed / stats.runs if stats.runs else None,
         "duration_ms": _summary(stats.duration, durations, [hour.duration for hour in week]),
         "lateness_ms": _summary(stats.lateness, latenesses, [hour.lateness for hour in week]),
-        "metrics": _metrics(queries, job, ended, 1),
+        "metrics": _metrics(services, job, ended, 1),
         "week": [_hour(hour) for hour in week],
         "failure_rates": [
             {"scheduled_time": rfc3339(at_us), "failure_rate": rate} for at_us, rate in stats.rates

@@ -69,10 +69,17 @@ class MetricValue(ResponseModel):
     execution_id: str
     scheduled_time: str
     value: float
+    date: NotRequired[str]
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time`."""
+    is_repeat: NotRequired[bool]
+    """Whether the run repeated or repaired an earlier fire time."""
 
 
 class MetricSummary(ResponseModel):
-    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones."""
+    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones.
+
+    For a job with `covers`, only the latest success of each period counts.
+    """
 
     name: str
     unit: str

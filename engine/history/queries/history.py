@@ -242,11 +242,19 @@ class Queries(RunQueries):
         with self._history.cursor() as db:
             return read_job_metrics(db, [job_id], most, **options)
 
-    def metric_statistics(self, job_id: JobId, most: int, ended: Ended) -> list[tuple[Any, ...]]:
+    def measured_runs(self, job_id: JobId, since_us: Instant | None) -> list[tuple[str, Instant]]:
+        """Return the ID and fire time of each successful run, in the order in which they ended."""
+        values = {"job_id": job_id, "ended_since": since_us}
+        return fetch_all(self._history, sql("measured_runs"), values)
+
+    def metric_statistics(
+        self, job_id: JobId, most: int, ended: Ended, ids: list[str] | None = None
+    ) -> list[tuple[Any, ...]]:
         """Return the rows of `metric_statistics.sql`, with the latest `most` values of each."""
         # A job that puts a date into its names would otherwise have any number of metrics.
         metrics_max = limits.REPORTED_VALUES.maximum + len(BUILT_IN_METRICS)
         values = {"job_id": job_id, "most": most, "metrics_max": metrics_max, **ended._asdict()}
+        values["ids"] = None if ids is None else orjson.dumps(ids).decode()
         return fetch_all(self._history, sql("metric_statistics"), values)
 
     def job_quantiles(
