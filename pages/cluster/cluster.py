@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Nodes", ":material/hub:", 0, "Cluster", keywords="cluster leader raft health alarms")
-CATCH_UP_OPTION = "Catch up according to each job's policy"
+CATCH_UP_OPTION = "Run them according to each job's policy"
 MOST_CURRENT = "the most current node"
 HANDOVER_POLLS = 12
 HANDOVER_POLL_S = 0.25

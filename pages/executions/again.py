@@ -25,14 +25,14 @@ from pages.executions.rerun import rerun_button
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Rerun with changes", ":material/replay:", 11, "Runs", hidden=True)
+PAGE = Page("Run with changes", ":material/replay:", 11, "Runs", hidden=True)
 EXAMPLE: Final = "Content-Type: application/json"
 
 
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
-        empty_state("No run chosen", "Open a run and press Rerun with changes.", key="again")
+        empty_state("No run chosen", "Open a run and press Run with changes.", key="again")
         console.link("All runs", "executions")
         return
     original = console.client.executions.read(identity)
@@ -49,7 +49,7 @@ def render(console: Console) -> None:
         text = "Run it again with the job's current definition, or edit the job."
         empty_state("The job now uses a different protocol than this run", text, key="again")
         return
-    with header(f"Rerun {job['name']} with changes", f"based on run {identity}"):
+    with header(f"Run {job['name']} with changes", f"based on run {identity}"):
         if st.button("Open run", icon=":material/receipt_long:", key="open_execution"):
             console.go("execution", id=identity)
     unchanged = console.client.jobs.replay_execution(job["id"], identity, dry_run=True)

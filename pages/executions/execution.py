@@ -22,7 +22,7 @@ from app.console.widgets.reasons import link_reason
 from pages.executions.failure import show_cause, show_new_lines
 from pages.executions.rerun import rerun_button
 from pages.executions.run_output import run_output
-from pages.executions.run_table import FAILED, OPEN, warnings_label
+from pages.executions.run_table import FAILED, OPEN, TRIGGERS, warnings_label
 from pages.work.run_work import can_repair, is_handled, read_work, repair_button, work_banner
 
 if TYPE_CHECKING:
@@ -145,7 +145,7 @@ def _actions(console: Console, execution: types.ExecutionDetail, work: types.Wor
     if is_heartbeat_run(execution):
         return
     if takes_change(execution) and st.button(
-        "Rerun with changes", icon=":material/edit:", key="again_changed"
+        "Run with changes", icon=":material/edit:", key="again_changed"
     ):
         console.go("again", id=identity)
     is_main = not is_handled(work) and not can_repair(work)
@@ -264,7 +264,7 @@ def _details(console: Console, execution: types.ExecutionDetail, work: types.Wor
             "Duration": duration(execution["duration"] if execution["completed_at"] else None),
             **_resource_use(execution),
             "Attempts": str(execution["attempts"]),
-            "Trigger": execution["trigger"],
+            "Trigger": TRIGGERS.get(execution["trigger"]) or execution["trigger"],
             "Namespace": plain(execution["namespace"]),
             "Job version": str(execution.get("job_version") or "–"),
             "Node": plain(execution["node_id"]) or "–",
@@ -308,7 +308,7 @@ def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
                 f"{plain(step['step'])} of {step['run_id']}", "execution", id=step["run_id"]
             )
     if original:
-        with card("Rerun", "of an earlier run", key="replay_of"):
+        with card("Repeat", "of an earlier run", key="replay_of"):
             if execution["differences"]:
                 differences_table(execution["differences"])
             elif execution["change"] is None:
@@ -317,7 +317,7 @@ def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
                 console.link("Open original run", "execution", id=original)
                 console.link("Compare runs", "replay", id=original, other=identity)
     if execution["replays"]:
-        with card("Reruns", key="replays"), st.container(horizontal=True):
+        with card("Later runs", "of the same work", key="replays"), st.container(horizontal=True):
             for replay in execution["replays"]:
                 scheduled = console.time_of(execution, replay["scheduled_time"])
                 console.link(f"{replay['status']} · {scheduled}", "execution", id=replay["id"])

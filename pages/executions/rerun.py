@@ -19,7 +19,9 @@ from pages.work.run_work import is_handled, read_work
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-ALREADY_RERUN: Final = "already rerun (if that failed too, select the rerun), or of a deleted job"
+ALREADY_RERUN: Final = (
+    "already run again (if that failed, select the later run), or of a deleted job"
+)
 
 
 def rerun_obstacle(run: types.Execution) -> str | None:
@@ -86,10 +88,10 @@ def rerun_dialog(console: Console, items: list[Item]) -> Result | None:
     request: types.RedriveRequest = {"per_minute": pace, "note": note}
     request["executions"] = [item.id for item in failed]
     st.caption(
-        "The runs are rerun oldest first, using each job's current definition and the run's fire "
-        "time and inputs. Those that have been rerun or repaired already are skipped."
+        "They run again oldest first, using each job's current definition and the run's fire "
+        "time and inputs. Those that have run again or were repaired are skipped."
     )
-    if not st.button(f"Rerun {counted(len(failed), 'run')}", type="primary", key="table_confirm"):
+    if not st.button(f"Run {len(failed):,} again", type="primary", key="table_confirm"):
         return None
 
     def start(key: str) -> int:
@@ -104,4 +106,4 @@ def rerun_dialog(console: Console, items: list[Item]) -> Result | None:
         return None
     skipped = len(failed) - queued
     reasons = [(counted(skipped, "run"), ALREADY_RERUN)] if skipped else []
-    return Result(f"Rerunning {counted(queued, 'run')}", reasons)
+    return Result(f"Running {queued:,} again", reasons)

@@ -50,7 +50,7 @@ STATUSES: Final = [
 ]
 OPEN: Final = ("running", "pending")
 FAILED: Final = ("failed", "unknown")
-TRIGGERS: Final = {"schedule": "", "replay": "rerun"}
+TRIGGERS: Final = {"schedule": "", "replay": "run again", "backfill": "repair"}
 SLOW_PACE_S: Final = 30.0
 """The interval between refreshes of a search, which reads the whole history."""
 
@@ -159,7 +159,9 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
 def _actions(console: Console) -> list[Action[types.Execution]]:
     actions: dict[str, Action[types.Execution]] = {
         "execution:replay": Action(
-            "Rerun", partial(rerun_dialog, console), applies=lambda run: run["status"] not in OPEN
+            "Run again",
+            partial(rerun_dialog, console),
+            applies=lambda run: run["status"] not in OPEN,
         ),
         "execution:cancel": Action(
             "Cancel", partial(_cancel, console), applies=lambda run: run["status"] in OPEN

@@ -118,11 +118,11 @@ def behaviour_fields(draft: Draft, protocol: str, defaults: Mapping[str, Any]) -
         catch_up = text_field(
             row[1],
             draft,
-            "Catch-up window",
+            "Run if missed within",
             "catch_up_window",
             stored["catch_up_window"] or "",
             placeholder="no limit, or 6h",
-            help="Runs that were missed longer ago than this are not caught up.",
+            help="Runs that were missed longer ago than this do not start by themselves.",
         )
         with row[2]:
             timeout = st.text_input(

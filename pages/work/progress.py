@@ -17,7 +17,6 @@ from app.console.table import (
     Link,
     Result,
     confirm_each,
-    lines,
     name_items,
     table,
     text,
@@ -104,7 +103,7 @@ def _started(document: types.Backfill | types.Redrive) -> str:
 def _title(row: _Entry) -> Cell:
     if row.kind == "repair":
         return text(row.title, Link("", {"work_repair": row.document["id"]}))
-    return lines(row.title, row.kind)
+    return row.title
 
 
 def _cancel(console: Console, items: list[Item]) -> Result | None:

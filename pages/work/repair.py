@@ -33,6 +33,7 @@ WHICH: Final[dict[Which, str]] = {
     "all": "Also succeeded (run anyway)",
 }
 ACTIONS: Final = {
+    "rerun": ("run", "blue"),
     "run_again": ("run again", "orange"),
     "mark_done": ("mark as done", "gray"),
     "mark_wrong": ("mark as wrong", "orange"),

@@ -45,7 +45,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     page.wait_for_url(f"**/execution?id={failed}")
 
     idle(page)
-    page.get_by_role("button", name="Rerun with changes").click()
+    page.get_by_role("button", name="Run with changes").click()
     expect(page.get_by_text("the same request is sent again")).to_be_visible()
     idle(page)
     fill(page, "URL", f"{node.url}/echo?token=***")
@@ -57,7 +57,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
     idle(page)
     page.get_by_role("link", name="Open original run").click()
-    expect(page.get_by_text("Reruns")).to_be_visible()
+    expect(page.get_by_text("Later runs")).to_be_visible()
 
 
 @pytest.mark.parametrize(

@@ -165,5 +165,5 @@ def test_a_heartbeat_run_cannot_be_run_again(node: PageNode) -> None:
 def test_report_run_cannot_be_replayed_with_changes(node: PageNode) -> None:
     job = node.create_job("report", dispatch={"type": "report", "report": {"kind": "weekly"}})
     run = node.finished_run(job)
-    assert "Rerun with changes" not in buttons(show(node, run))
+    assert "Run with changes" not in buttons(show(node, run))
     assert "A report run cannot be modified" in texts(node.pages.open("executions.again", id=run))

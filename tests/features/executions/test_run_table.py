@@ -56,9 +56,9 @@ def test_the_selected_runs_are_rerun_while_others_fail(node: PageNode) -> None:
     first, _ = (node.finished_run(job) for job in jobs[:2])
     drawn = runs(node, ns="rerun")
     node.finished_run(jobs[2])
-    app = drawn.act("Rerun", first)
+    app = drawn.act("Run again", first)
     node.finished_run(jobs[2])
-    press(app, "Rerun 1 run")
+    press(app, "Run 1 again")
     assert redriven(node) == [first]
 
 
@@ -70,14 +70,14 @@ def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None
     job, other = (node.create_job(name, namespace="twice") for name in "ab")
     repaired, *failed = (node.finished_run(job) for _ in range(3))
     node.finished_run(other, AttemptOutcome.SUCCESS)
-    app = runs(node, ns="twice").act("Rerun")
+    app = runs(node, ns="twice").act("Run again")
     rerun = node.client.executions.replay(repaired)["replay_execution_id"]
     node.door.begin(rerun)
     node.door.finish(rerun)
     assert "on the Work page" in app.warning[0].value
-    shown = texts(press(app, "Rerun 3 runs"))
-    assert "Rerunning 2 runs" in shown
-    assert "already rerun" in shown
+    shown = texts(press(app, "Run 3 again"))
+    assert "Running 2 again" in shown
+    assert "already run again" in shown
     assert sorted(redriven(node)) == sorted(failed)
     assert not node.door.store.view.open_executions(other["id"])
 

@@ -149,7 +149,7 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     at = module_pages.open("executions.execution", id=run)
     assert "stream JOBS" in texts(at)
     assert "HTTP" not in next(block.value for block in at.markdown if "Attempt 1" in block.value)
-    press(at, "Rerun with changes")
+    press(at, "Run with changes")
     assert module_pages.went == [("again", {"id": run})]
 
     at = module_pages.open("executions.again", id=run)
