@@ -6064,7 +6064,10 @@ class MetricHistories(TypedDict):
 
 
 class MetricSummary(TypedDict):
-    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones."""
+    """A metric, `cpu_ms` or `peak_memory_bytes` over a job's successful runs, also manual ones.
+
+    For a job with `covers`, only the latest success of each period counts.
+    """
 
     name: str
     unit: str
@@ -6084,6 +6087,10 @@ class MetricValue(TypedDict):
     execution_id: str
     scheduled_time: str
     value: float
+    date: NotRequired[str]
+    """The first day of the period that the job `covers`, or else the date of `scheduled_time`."""
+    is_repeat: NotRequired[bool]
+    """Whether the run repeated or repaired an earlier fire time."""
 
 
 class Missed(TypedDict):
@@ -8003,6 +8010,8 @@ class Recommendations(TypedDict):
     applied: AppliedRecommendation | None
     last_trial: str
     """How the job's latest trial ended. Empty if none has."""
+    allows_trial: NotRequired[bool]
+    """False for a job with `covers`, and in a chain that shares one schedule."""
 
 
 class RecommendedRetries(TypedDict):
@@ -8031,6 +8040,8 @@ class RecommendedSchedule(TypedDict):
     tested_runs: int
     needs_trial: bool
     """Whether the job's history does not show how it does at the suggested time."""
+    allows_trial: NotRequired[bool]
+    """False for a job with `covers`, and in a chain that shares one schedule."""
 
 
 class RedactText(TypedDict):
