@@ -91,6 +91,17 @@ def test_a_command_has_the_streams_of_the_oldest_release_in_the_cluster(level, i
     assert order_of(led.hands.requests[0]).merges_streams is is_merged
 
 
+@pytest.mark.parametrize("has_dependent", [False, True])
+def test_a_failed_guard_counts_only_if_another_job_depends_on_it(has_dependent):
+    led = LeaderHarness()
+    guarded = dispatch("command", run="test -f feed && load")
+    led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, as_cron=True, **guarded),)))
+    if has_dependent:
+        led.do(CreateJobs(jobs=(new_job("report", dependencies=["backup"]),)))
+    led.do(StartExecutions(epoch=1, fires=(Fire("job_backup", 1, 10 * SECOND, 20 * SECOND),)))
+    assert led.hands.requests[0].gates_others is has_dependent
+
+
 def test_queued_attempts_are_dropped_when_leadership_changes() -> None:
     led = LeaderHarness()
     led.hands.told.clear()
