@@ -72,6 +72,12 @@ def changed_followers(view: View, job: Job, spec: JobSpec) -> list[tuple[Job, Jo
     return changes
 
 
+def allows_trial(view: View, job: Job) -> bool:
+    """Return whether a job may alternate between two times. A period or a follower needs one."""
+    has_followers = any(user.spec.follows_upstream for user in view.waited_for_by(job.id))
+    return not (job.spec.covers or job.spec.follows_upstream or has_followers)
+
+
 def _followers_in_order(view: View, job: Job) -> list[Job]:
     """Return the direct and indirect followers of a job, each after its upstream jobs."""
     found, pending = dict[str, Job](), [job]

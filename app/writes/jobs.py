@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
-from app.writes.followers import changed_followers, resolved_follower
+from app.writes.followers import allows_trial, changed_followers, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
 from app.writes.level import ClusterLevel
@@ -193,8 +193,10 @@ class Jobs:
             document = {"compatibility": [], **document}  # another region omits an empty list
         spec, enabled = self._parser.parse(document, job)
         spec = resolved_follower(self._view, spec, document, job)
-        if canary and canary.trial:
-            self._check_trial(job)
+        if canary and canary.trial and not allows_trial(self._view, job):
+            reason = "a trial is not possible with covers, or in a chain that shares one schedule"
+            hint = "move the first job of the chain without a trial"
+            raise InvalidDocument([Problem("schedule", reason, hint)])
         if shared is None and not is_restored:
             spec = scoped_job(spec, job.spec, actor, document if said is None else said)
         warn_about_reach(self._view, spec)
@@ -311,14 +313,6 @@ class Jobs:
             return self._with_handover(command, job, is_move=is_move and not is_renamed)
         finally:
             REQUEST_WARNINGS.reset(token)
-
-    def _check_trial(self, job: Job) -> None:
-        """Refuse to alternate between two times where each period or a follower needs just one."""
-        has_followers = any(user.spec.follows_upstream for user in self._view.waited_for_by(job.id))
-        if job.spec.covers or job.spec.follows_upstream or has_followers:
-            reason = "a trial is not possible with covers, or in a chain that shares one schedule"
-            hint = "move the first job of the chain without a trial"
-            raise InvalidDocument([Problem("schedule", reason, hint)])
 
     def _records_holders(self, spec: JobSpec) -> bool:
         is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)

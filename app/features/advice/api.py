@@ -46,10 +46,11 @@ from app.features.advice.schemas import (
     WhatIf,
 )
 from app.features.advice.writes import AdviceWrites
-from app.features.canaries.trials import FOLLOWS_UPSTREAM, allows_trial
+from app.features.canaries.trials import FOLLOWS_UPSTREAM
 from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
+from app.writes.followers import allows_trial
 from engine.core.clock import DAY_US, rfc3339
 from engine.history.queries.job_patterns import hourly_starts
 from engine.model.jobs.canary import ADVICE_PREFIX

@@ -12,8 +12,9 @@ from analytics.advice.gains import Gain
 from app.features.advice.analysis import Analyst
 from app.features.advice.analysis_messages import JobResult, MoveOption
 from app.features.advice.schemas import RankedRecommendation
-from app.features.canaries.trials import allows_trial, move_obstacle
+from app.features.canaries.trials import move_obstacle
 from app.node.services import Services
+from app.writes.followers import allows_trial
 from app.writes.job_checks import repository_of
 from engine.model.jobs.job import Job
 

@@ -16,10 +16,11 @@ from app.api.routing import ApiRouter, needs
 from app.features.advice.outcomes import TRIAL_PREFIX, version_comment
 from app.features.advice.ranking import advice_for, allowed_moves
 from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
-from app.features.canaries.trials import allows_trial, move_obstacle, start_delay_us
+from app.features.canaries.trials import move_obstacle, start_delay_us
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
+from app.writes.followers import allows_trial
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.errors import InvalidDocument, Problem

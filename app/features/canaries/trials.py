@@ -20,12 +20,6 @@ if TYPE_CHECKING:
 FOLLOWS_UPSTREAM: Final = "it has the fire times of its upstream job"
 
 
-def allows_trial(view: View, job: Job) -> bool:
-    """Return whether a job may alternate between two times. A period or a follower needs one."""
-    has_followers = any(user.spec.follows_upstream for user in view.waited_for_by(job.id))
-    return not (job.spec.covers or job.spec.follows_upstream or has_followers)
-
-
 def move_obstacle(
     view: View,
     job: Job,
