@@ -114,9 +114,17 @@ class Dates(NamedTuple):
             since_us = until_us + 1
         return max(since_us, self._first_time_in(self.timezone, day))
 
+    def first_time_with(self, day: date) -> Instant:
+        """Like `first_time_of`, but counting the week or month that a day is in the middle of."""
+        if self.covers is Covers.PREVIOUS_WEEK:
+            return self.first_time_of(day - timedelta(days=day.weekday()))
+        return self.first_time_of(
+            day.replace(day=1) if self.covers is Covers.PREVIOUS_MONTH else day
+        )
+
     def times_of(self, first: date, last: date) -> Span:
-        """Return the range of the fire times whose work has a date from `first` to `last`."""
-        return self.first_time_of(first), self.first_time_of(last + timedelta(days=1))
+        """Return the range of the fire times whose work covers any day from `first` to `last`."""
+        return self.first_time_with(first), self.first_time_of(last + timedelta(days=1))
 
     def first_time_from(self, start_us: Instant) -> Instant:
         """Return the earliest possible fire time whose period starts at or after an instant."""

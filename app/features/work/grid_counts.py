@@ -69,8 +69,10 @@ class DayCounter:
         self._jobs = {job.id: job for job in jobs}
         self._schedules = PastSchedules(history, self._jobs)
         self._dates = {job.id: job.dates for job in jobs}
+        later_days = [day + timedelta(days=1) for day in days]
         self._day_starts = {
-            dates: [dates.first_time_of(day) for day in (*days, days[-1] + timedelta(1))]
+            # A week or month that began before the first day is counted on that day.
+            dates: [dates.first_time_with(days[0]), *map(dates.first_time_of, later_days)]
             for dates in {*self._dates.values()}
         }
         self._rows = {job.id: [NO_WORK] * len(days) for job in jobs}

@@ -83,7 +83,7 @@ def _instant(text: str, dates: Dates, now_us: Instant, field: str) -> Instant:
     with suppress(InvalidDocument):
         return max(0, now_us - parse_duration(text))
     if day := _date_in(text, dates.timezone, now_us, field):
-        return max(0, dates.first_time_of(day))
+        return max(0, dates.first_time_with(day) if field == "since" else dates.first_time_of(day))
     return max(0, parse_moment(text, dates.timezone, now_us, field))
 
 
@@ -103,7 +103,7 @@ def _selected_times(job: Job, cell: WorkSelection, now_us: Instant) -> Span:
     if first_us > now_us:
         return now_us + 1, now_us + 1
     first_day, last_day = (_date_in(text, zone, now_us, "selection") for text in (cell.at, last))
-    start_us = job.dates.first_time_of(first_day) if first_day else first_us
+    start_us = job.dates.first_time_with(first_day) if first_day else first_us
     end_us = last_us + 1
     if last_day and last_us <= now_us:
         end_us = job.dates.times_of(last_day, last_day)[1]

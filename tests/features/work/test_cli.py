@@ -38,9 +38,9 @@ def test_a_repair_is_previewed_confirmed_and_cancelled(run, served_door, tmp_pat
 def test_one_date_is_run_and_then_marked_as_wrong(run, served_door):
     job = JOB | {"schedule": "@monthly", "covers": "previous-month"}
     run("apply", "-f", "-", stdin=json.dumps(job))
-    refused = run("job", "run", "a", "--date", "2024-02-15")
+    refused = run("job", "run", "a", "--date", "today")
     assert refused.exit_code == 1
-    assert "the nearest date that has one is 2024-02-01" in refused.output
+    assert "is not due yet" in refused.output
 
     started = run("job", "run", "a", "--date", "2024-02-01")
     assert started.exit_code == 0, started.output

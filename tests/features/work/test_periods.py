@@ -109,6 +109,9 @@ async def test_a_month_is_known_by_its_first_day(pipeline):
     assert pipeline.done == ["close/2027-02-01"]
     cells = (await pipeline.grid("days=2&through=2027-02-02"))["close"]
     assert cells == [{"succeeded": 1}, {}]
+    assert (await pipeline.grid("days=30"))["close"][:2] == [{"succeeded": 1}, {}]
+    await pipeline.repair(selection=[{"job": "close", "at": "2027-02-11"}], which="all")
+    assert pipeline.done == ["close/2027-02-01"]
 
 
 async def test_one_date_runs_with_the_upstream_results_of_that_date(pipeline):
@@ -127,7 +130,7 @@ async def test_one_date_runs_with_the_upstream_results_of_that_date(pipeline):
     [
         ("0 2 * * *", "previous-day", "10", "not due yet"),
         ("0 2 * * *", "previous-day", "20", "the nearest date that has one is 2027-03-09"),
-        ("0 2 * * 1", "previous-week", "03", "the nearest date that has one is 2027-03-01"),
+        ("0 2 * * 1-5", "day", "07", "the nearest date that has one is 2027-03-05"),
         ("@manually", "day", "03", "has no schedule"),
     ],
 )
