@@ -51,8 +51,6 @@ STATUSES: Final = [
 OPEN: Final = ("running", "pending")
 FAILED: Final = ("failed", "unknown")
 TRIGGERS: Final = {"schedule": "", "replay": "run again", "backfill": "repair"}
-MARKED_WRONG: Final = "marked as wrong"
-"""How the reason of such a mark begins. It is recorded as a success, which has no reason code."""
 SLOW_PACE_S: Final = 30.0
 """The interval between refreshes of a search, which reads the whole history."""
 
@@ -100,8 +98,8 @@ def warnings_label(run: types.Execution) -> str:
 
 def status_label(run: types.Execution) -> str:
     """Return a run's status, or `missed` if it did not run although no user decided that."""
-    if run["status"] == "success" and run["reason"].startswith(MARKED_WRONG):
-        return MARKED_WRONG
+    if run.get("reason_code") == "marked_wrong":
+        return "marked as wrong"
     return "missed" if run.get("outcome") == "missed" else run["status"]
 
 

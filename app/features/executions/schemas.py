@@ -95,7 +95,8 @@ class Execution(ResponseModel):
     status: Status
     reason: str
     reason_code: NotRequired[str]
-    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`. The record
+    of a mark as wrong has `marked_wrong`."""
     outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
     """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int

@@ -1429,7 +1429,9 @@ class CancelledExecution(TypedDict):
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
     reason_code: NotRequired[str]
-    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`. The
+    record of a mark as wrong has `marked_wrong`.
+    """
     outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
     """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
@@ -3492,7 +3494,9 @@ class Execution(TypedDict):
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
     reason_code: NotRequired[str]
-    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`. The
+    record of a mark as wrong has `marked_wrong`.
+    """
     outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
     """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
@@ -3556,7 +3560,9 @@ class ExecutionDetail(TypedDict):
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
     reason_code: NotRequired[str]
-    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`. The
+    record of a mark as wrong has `marked_wrong`.
+    """
     outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
     """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int

@@ -247,7 +247,7 @@ def _document(
         "completed_at": rfc3339(completed),
         "status": row[7],
         "reason": row[8],
-        "reason_code": Reason(row[30]).public_code if row[7] in ("skipped", "cancelled") else "",
+        "reason_code": _public_reason_code(row[7], row[30]),
         "outcome": row[29],
         "attempts": row[15],
         "status_code": row[16],
@@ -342,3 +342,8 @@ def _parse_cursor(text: str) -> tuple[Instant, Instant, int, int]:
         raise InvalidDocument([problem])
     completed, index, position = map(int, text.split(":"))
     return completed, completed, index, position
+
+
+def _public_reason_code(status: str, code: str) -> str:
+    has_code = status in ("skipped", "cancelled") or code == Reason.MARKED_WRONG
+    return Reason(code).public_code if has_code else ""
