@@ -239,15 +239,15 @@ class GitOpsController:
                 ),
             )
 
-        async def update(thing: CommitDocument, ref: str = "") -> None:
+        async def update(definition: CommitDocument, ref: str = "") -> None:
             edit = self._gate.jobs.update(
-                ref or thing.name,
-                thing.as_job(),
+                ref or definition.name,
+                definition.as_job(),
                 actor=actor,
                 request_id=new_request_id(),
                 comment=FROM_GIT,
             )
-            await do([thing], edit)
+            await do([definition], edit)
 
         new = [definition for definition in jobs if view.job(definition.name) is None]
         renamed = [definition for definition in new if job_for(view, definition.document)]

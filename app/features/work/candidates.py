@@ -36,7 +36,7 @@ class Candidate(NamedTuple):
 
 
 class Selection(NamedTuple):
-    """What a repair request selects, beside its options.
+    """The work that a repair request names, and the work that it passes over.
 
     Attributes:
         spans: the time ranges that the request names.
