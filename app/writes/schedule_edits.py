@@ -17,7 +17,7 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
 from engine.timing.moves import day_start
 from engine.timing.originals import original_time
-from engine.timing.periods import Covers, PastZone
+from engine.timing.periods import Covers, Dates, PastZone
 from engine.timing.zones import find_zone
 
 PAST_ZONES_MAX: Final = 8
@@ -64,17 +64,24 @@ def _period_handover(
     # An edit that also adds `covers` says what the earlier runs have covered too.
     before = job.dates._replace(covers=covers)
     after = before._replace(timezone=spec.timezone, past_zones=())
-    latest_us = view.fires(job).last_before(undecided_us) or 0
+    latest_us = _latest_decided_fire(view, job, before, undecided_us)
+    has_run = bool(latest_us > job.created_at or view.last_run(job.id) or view.is_busy(job.id))
     past_zones = job.past_zones
-    if spec.timezone != job.spec.timezone:
+    if has_run and spec.timezone != job.spec.timezone:
         until_us = max([latest_us, *(past.until_us for past in past_zones)])
         past_zones = (*past_zones, PastZone(until_us, job.spec.timezone))[-PAST_ZONES_MAX:]
+    handover = Handover(
+        pending_us=pending_us,
+        next_us=None,
+        past=(),
+        pinned=(),
+        past_zones=past_zones,
+        decided_us=latest_us if has_run else 0,
+    )
     schedule = view.fires_of(spec, job.id)
     if pending_us is None:  # the job is disabled, and owes no period
-        next_us = schedule.next_after(now_us)
-        return Handover(pending_us=None, next_us=next_us, past=(), pinned=(), past_zones=past_zones)
+        return structs.replace(handover, next_us=schedule.next_after(now_us))
     owed = before.position_of(pending_us, view.original_time(job, pending_us))
-    has_run = latest_us > job.created_at or view.last_run(job.id) is not None
     decided = before.position_of(latest_us, view.original_time(job, latest_us)) if has_run else 0
     # The new time of the owed period can be earlier by that period, and by a change of time zone.
     next_us = schedule.next_after(min(now_us, pending_us) - covers.longest_us - 2 * DAY_US)
@@ -89,9 +96,17 @@ def _period_handover(
         raise InvalidDocument([Problem("timezone", reason, hint)])
     edited = structs.replace(job, spec=spec, past_zones=past_zones)
     _describe_next_period(view, edited, next_us, now_us)
-    return Handover(
-        pending_us=pending_us, next_us=next_us, past=(), pinned=(), past_zones=past_zones
-    )
+    return structs.replace(handover, next_us=next_us)
+
+
+def _latest_decided_fire(view: View, job: Job, dates: Dates, undecided_us: Instant) -> Instant:
+    """Return the fire time of a job's latest decided period, which may be of a former schedule."""
+    fire_us = view.fires(job).last_before(undecided_us) or 0
+    if not job.decided_us:
+        return fire_us
+    position = dates._replace(past_zones=()).position_of(fire_us, view.original_time(job, fire_us))
+    has_fired_since_edit = position > dates.position_of(job.decided_us)
+    return fire_us if has_fired_since_edit else job.decided_us
 
 
 def _describe_next_period(view: View, job: Job, next_us: Instant | None, now_us: Instant) -> None:

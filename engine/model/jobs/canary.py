@@ -87,6 +87,7 @@ class Handover(Value, frozen=True, kw_only=True):
         pinned: after a change of calendar, the new `Job.pinned`.
         missed: the fire times that this change moves into the past, with their original times.
         past_zones: after a change of time zone, the new `Job.past_zones`.
+        decided_us: with `covers`, the new `Job.decided_us`.
     """
 
     pending_us: Instant | None
@@ -95,6 +96,7 @@ class Handover(Value, frozen=True, kw_only=True):
     pinned: Pins | None = None
     missed: tuple[tuple[Instant, Instant], ...] = ()
     past_zones: tuple[PastZone, ...] = ()
+    decided_us: Instant = 0
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):

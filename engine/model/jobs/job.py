@@ -553,6 +553,8 @@ class Job(Value, frozen=True, kw_only=True):
     """With `covers`, the job's earlier time zones, so that past work keeps its date."""
     stopped_before_us: Instant = 0
     """With `covers`, the first fire time that did not happen because the job was disabled."""
+    decided_us: Instant = 0
+    """With `covers`, the latest decided fire time at the last edit of the schedule or zone."""
     derived_versions: int = 0
     """How many of the latest versions only follow from edits of upstream jobs."""
 

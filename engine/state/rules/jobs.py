@@ -333,6 +333,7 @@ def _next_version(state: State, job: Job, command: UpdateJob, context: Context) 
         past=handover.past if handover else past,
         pinned=_pins_after(job, command),
         past_zones=(handover and handover.past_zones) or job.past_zones,
+        decided_us=(handover and handover.decided_us) or job.decided_us,
     )
 
 

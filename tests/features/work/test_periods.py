@@ -59,6 +59,22 @@ async def test_another_time_zone_keeps_every_date(pipeline, extract, zone):
     assert pipeline.done == ["extract/10"]
 
 
+async def test_two_edits_between_runs_do_not_repeat_a_day(pipeline):
+    await pipeline.add_periods("extract", "0 1 * * *", covers="previous-day")
+    pipeline.run_until("11 04:00")
+    await pipeline.edit("extract", timezone="Australia/Sydney")
+    await pipeline.edit("extract", timezone="America/New_York")
+    pipeline.run_until("12 09:00")
+    assert pipeline.done == days(10, 11, jobs=ALONE)
+
+
+async def test_another_time_zone_before_the_first_run_loses_no_day(pipeline):
+    await pipeline.add_periods("extract", "0 23 * * *", covers="day", timezone="America/New_York")
+    await pipeline.edit("extract", schedule="0 1 * * *", timezone="UTC")
+    pipeline.run_until("11 09:00")
+    assert pipeline.done == days(10, 11, jobs=ALONE)
+
+
 async def test_without_covers_a_dropped_day_is_missed_and_a_doubled_one_announced(pipeline):
     await pipeline.add("export", "5 18 * * *")
     pipeline.run_until("11 08:00")
