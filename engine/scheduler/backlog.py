@@ -3,7 +3,8 @@
 A job that runs everything it missed and forbids overlap gets a backlog. Due fire times start oldest
 first, each when the previous run ends, and new ones join the end. A job that takes longer than its
 period would never be on time again. So if it fails to catch up for a while, the fire times that
-would have overlapped even without an outage are skipped.
+would have overlapped even without an outage are skipped. A job with `covers` that queues its
+runs skips none, because each of its periods must get a run.
 
 Backlogs are not in the replicated state, where a queued fire time is simply undecided. A new leader
 builds its own.

@@ -19,7 +19,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies, describe_hold
-from engine.model.jobs.job import Job, MissedRunPolicy
+from engine.model.jobs.job import Concurrency, Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.reason import Reason
@@ -333,7 +333,8 @@ def _next_in_line(
 ) -> _Decision:
     """Plan the next fire time in a job's backlog, skipping earlier ones that would overlap."""
     skips, fire = [], first
-    if line.should_skip(first, now):
+    runs_every_period = job.spec.covers and job.spec.concurrency is Concurrency.QUEUE
+    if line.should_skip(first, now) and not runs_every_period:
         skip = skip_through(
             job, schedule, first, min(line.free_us - 1, until), OVERLAP, Reason.OVERLAP
         )

@@ -2,7 +2,9 @@
 
 import pytest
 
-from tests.kit.pipeline import days
+from engine.scheduler.backlog import Backlog
+from engine.scheduler.planner import plan
+from tests.kit.pipeline import at, days
 
 ALONE = ["extract"]
 
@@ -73,6 +75,15 @@ async def test_another_time_zone_before_the_first_run_loses_no_day(pipeline):
     await pipeline.edit("extract", schedule="0 1 * * *", timezone="UTC")
     pipeline.run_until("11 09:00")
     assert pipeline.done == days(10, 11, jobs=ALONE)
+
+
+async def test_a_backlog_skips_no_period_after_a_long_run(pipeline):
+    job = (await pipeline.add_periods("extract", "0 0 * * *", covers="previous-day"))["id"]
+    now = at("11 03:00")
+    backlog = Backlog(since_us=at("10 23:00"), late_us=0, until_us=now, free_us=now)
+    times = {"now": now, "log_now": now, "since": 0}
+    planned = plan(pipeline.view, epoch=1, jobs=[job], executions=[], lines={job: backlog}, **times)
+    assert [fire.fire_us for fire in planned.command.in_line] == [at("11 00:00")]
 
 
 async def test_without_covers_a_dropped_day_is_missed_and_a_doubled_one_announced(pipeline):
