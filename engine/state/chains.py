@@ -41,11 +41,14 @@ def has_earlier_period_open(state: State, job: Job, fire_us: Instant, now: Insta
 
 def has_earlier_dependent_open(state: State, job: Job, fire_us: Instant, now: Instant) -> bool:
     """Return whether a scheduled run downstream of a job is working on an earlier fire time."""
-    return any(
-        _is_active(state, run, now) and _needs_earlier_work(run, job.id, fire_us)
-        for other in _reachable(state, job, _dependents)
-        for run in _scheduled_runs(state, other)
-    )
+    runs = active_dependent_runs(state, job, now)
+    return any(_needs_earlier_work(run, job.id, fire_us) for run in runs)
+
+
+def active_dependent_runs(state: State, job: Job, now: Instant) -> Iterator[Execution]:
+    """Yield the scheduled runs downstream of a job that are making progress."""
+    for other in _reachable(state, job, _dependents):
+        yield from (run for run in _scheduled_runs(state, other) if _is_active(state, run, now))
 
 
 def _needs_earlier_work(run: Execution, job_id: JobId, fire_us: Instant) -> bool:

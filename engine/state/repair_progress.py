@@ -8,6 +8,7 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import Instant
+from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import judge_repair
 from engine.model.pause import pause_of
 from engine.model.pause_document import describe_pause
@@ -15,7 +16,7 @@ from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.repair import ItemState, Repair, RepairItem
 from engine.model.runs.work import WorkRecord
-from engine.state.chains import has_earlier_dependent_open
+from engine.state.chains import active_dependent_runs, has_earlier_dependent_open
 from engine.state.dependencies import as_dependency
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.pause_index import pauses_for
@@ -83,6 +84,8 @@ def check_item(state: State, repair: Repair, item: RepairItem, at: Instant) -> R
         return becomes(ItemState.WAITING, f"waits for the end of a pause ({describe_pause(pause)})")
     if item.turn and has_earlier_dependent_open(state, job, item.fire_us, at):
         return becomes(ItemState.WAITING, "waits for its dependents to finish an earlier day")
+    if item.turn and _has_later_dependent_open(state, repair, job, item, at):
+        return becomes(ItemState.WAITING, "waits for its dependents to finish a later day")
     if job.spec.is_workflow and _are_steps_repeated(state, repair, item):
         return becomes(
             ItemState.BLOCKED, "some of its steps were repeated meanwhile; repair it again"
@@ -104,6 +107,24 @@ def needed_work(state: State, repair: Repair, item: RepairItem) -> dict[str, lis
         return structs.replace(work, status=Status.SKIPPED, reason="")
 
     return {name: [*map(current, keys)] for name, keys in item.needs}
+
+
+def _has_later_dependent_open(
+    state: State, repair: Repair, job: Job, item: RepairItem, at: Instant
+) -> bool:
+    """Return whether scheduled runs may be reading a later day, which the repair has done first.
+
+    Runs that came due after that do not count, so a busy dependent cannot hold a repair for ever.
+    """
+    due_us = min((run.scheduled_us for run in active_dependent_runs(state, job, at)), default=None)
+    if due_us is None:
+        return False
+    later_work = (
+        state.work.records.get(other.work)
+        for other in repair.items.values()
+        if other.chain == item.chain and other.turn < item.turn and other.fire_us > item.fire_us
+    )
+    return any(work is not None and work.decided_us >= due_us for work in later_work)
 
 
 def _are_steps_repeated(state: State, repair: Repair, item: RepairItem) -> bool:

@@ -61,6 +61,17 @@ async def test_runs_that_wait_for_the_repair_take_turns_too(pipeline):
     assert pipeline.done == days(11, 12, 13)
 
 
+async def test_waiting_runs_take_turns_if_the_newest_day_comes_first(pipeline):
+    await pipeline.add_chain(wait_for_repair=True, timeout="7d")
+    await lose_three_days(pipeline)
+    pipeline.slow = {"report/13"}
+    await pipeline.repair("extract", newest_first=True)
+    assert pipeline.done == days(13)[:2]
+    pipeline.slow = set()
+    pipeline.settle()
+    assert pipeline.done == days(13, 12, 11)
+
+
 async def test_a_job_can_be_left_out(pipeline, three_lost_days):
     await pipeline.repair("extract", downstream=True, exclude=["report"])
     assert pipeline.done == days(11, 12, 13, jobs=["extract", "load"])
