@@ -19,12 +19,21 @@ Ancestors = Mapping[JobId, set[JobId]]
 
 
 def in_order(
-    view: View, items: Collection[RepairItem], *, newest_first: bool, takes_turns: bool
+    view: View,
+    items: Collection[RepairItem],
+    open_work: Collection[str],
+    *,
+    newest_first: bool,
+    takes_turns: bool,
 ) -> list[RepairItem]:
-    """Return the items with their positions, and with `takes_turns` their chains and turns."""
+    """Return the items with their positions, and with `takes_turns` their chains and turns.
+
+    `open_work` has the keys of the needed work for which a run is waiting or running.
+    """
     job_ids = {item.job_id for item in items}
     ancestors = {job_id: _all_upstream(view, job_id) & job_ids for job_id in job_ids}
-    ordered: Iterable[RepairItem] = _depth_first(items, ancestors, newest_first=newest_first)
+    blockers = _blockers(items, ancestors, open_work, newest_first=newest_first)
+    ordered: Iterable[RepairItem] = _depth_first(items, blockers, newest_first=newest_first)
     if takes_turns:
         ordered = _with_turns(ordered, ancestors)
     return [structs.replace(item, position=index) for index, item in enumerate(ordered)]
@@ -42,13 +51,12 @@ def _all_upstream(view: View, job_id: JobId) -> set[JobId]:
 
 
 def _depth_first(
-    items: Collection[RepairItem], ancestors: Ancestors, *, newest_first: bool
+    items: Collection[RepairItem], blockers: dict[str, set[str]], *, newest_first: bool
 ) -> Iterator[RepairItem]:
     """Yield items by their times, except that each is followed by the items that it releases."""
     by_key = {item.work: item for item in items}
     by_time = sorted(items, key=lambda item: -item.fire_us if newest_first else item.fire_us)
     ranks = {item.work: rank for rank, item in enumerate(by_time)}
-    blockers = _blockers(items, ancestors, newest_first=newest_first)
     followers = defaultdict[str, list[str]](list)
     for key, others in blockers.items():
         for other in others:
@@ -65,7 +73,11 @@ def _depth_first(
 
 
 def _blockers(
-    items: Collection[RepairItem], ancestors: Ancestors, *, newest_first: bool
+    items: Collection[RepairItem],
+    ancestors: Ancestors,
+    open_work: Collection[str],
+    *,
+    newest_first: bool,
 ) -> dict[str, set[str]]:
     """Return for each item the items that must come before it."""
     by_job = defaultdict[JobId, list[RepairItem]](list)
@@ -76,7 +88,11 @@ def _blockers(
     for item in items:
         needed = {key for _, keys in item.needs for key in keys if key in job_of}
         # Work outside the repair, such as a waiting run, may connect it to further upstream jobs.
-        for job_id in ancestors[item.job_id] - {job_of[key] for key in needed}:
+        may_be_connected = not item.needs or any(
+            key in open_work for _, keys in item.needs for key in keys
+        )
+        further = ancestors[item.job_id] - {job_of[key] for key in needed}
+        for job_id in further if may_be_connected else ():
             earlier = bisect_right(by_job[job_id], item.fire_us, key=lambda other: other.fire_us)
             if earlier:
                 needed.add(by_job[job_id][earlier - 1].work)

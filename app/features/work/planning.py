@@ -146,6 +146,7 @@ class RepairPlanner:
         ordered = in_order(
             self._view,
             plan.items.values(),
+            {key for key, work in plan.known.items() if work.outcome is Outcome.OPEN},
             newest_first=request.newest_first,
             takes_turns=self._view.rules().repairs_in_turns and not (request.overlap or is_mark),
         )

@@ -72,6 +72,17 @@ async def test_waiting_runs_take_turns_if_the_newest_day_comes_first(pipeline):
     assert pipeline.done == days(13, 12, 11)
 
 
+async def test_a_day_does_not_wait_for_an_earlier_day_of_another_branch(pipeline):
+    await pipeline.add_periods("left", "0 2 * * *", covers="day")
+    await pipeline.add_periods("right", "0 2 * * *", covers="day")
+    await pipeline.add_periods("join", dependencies=["left", "right"])
+    pipeline.failing = {"right/11", "left/12", "left/13"}
+    pipeline.run_until("13 09:00")
+    pipeline.failing = set()
+    await pipeline.repair("left", "right", downstream=True, newest_first=True)
+    assert pipeline.done == [*days(13, 12, jobs=["left", "join"]), "right/11", "join/11"]
+
+
 async def test_a_job_can_be_left_out(pipeline, three_lost_days):
     await pipeline.repair("extract", downstream=True, exclude=["report"])
     assert pipeline.done == days(11, 12, 13, jobs=["extract", "load"])
