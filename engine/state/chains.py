@@ -101,4 +101,16 @@ def _is_active(state: State, run: Execution, now: Instant) -> bool:
         return run.id in state.awaited.ready
     if run.wants:
         return now - run.due_us < WORKER_WAIT_US
-    return run.wait_reason not in (Reason.PAUSE, Reason.POLICY, Reason.REVIEW, Reason.OVERLAP)
+    if run.wait_reason is Reason.OVERLAP:
+        return _is_queue_moving(state, state.jobs[run.job_id], now)
+    return run.wait_reason not in (Reason.PAUSE, Reason.POLICY, Reason.REVIEW)
+
+
+def _is_queue_moving(state: State, job: Job, now: Instant) -> bool:
+    """Return whether the runs behind which a job's other runs are queued will end by themselves."""
+    runs = (state.executions[key] for key in state.open_by_job[job.id])
+    return all(
+        _is_active(state, run, now)
+        for run in runs
+        if run.wait_reason is not Reason.OVERLAP and not (run.after and waits_in_turn(job))
+    )

@@ -83,6 +83,21 @@ async def test_a_day_does_not_wait_for_an_earlier_day_of_another_branch(pipeline
     assert pipeline.done == [*days(13, 12, jobs=["left", "join"]), "right/11", "join/11"]
 
 
+async def test_a_catch_up_waits_for_a_dependent_that_is_busy_with_a_repair(pipeline):
+    await pipeline.add_followers()
+    pipeline.run_until("11 09:00")
+    pipeline.slow = {"extract/11"}
+    pipeline.down_until("13 09:00")
+    pipeline.slow |= {"report/10"}
+    await pipeline.run_date("report", 10)
+    pipeline.slow = {"report/10"}
+    pipeline.settle()
+    assert pipeline.done == days(11)[:2]
+    pipeline.slow = set()
+    pipeline.settle()
+    assert [each for each in pipeline.done if each != "report/10"] == days(11, 12)
+
+
 async def test_a_job_can_be_left_out(pipeline, three_lost_days):
     await pipeline.repair("extract", downstream=True, exclude=["report"])
     assert pipeline.done == days(11, 12, 13, jobs=["extract", "load"])
