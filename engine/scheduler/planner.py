@@ -144,7 +144,11 @@ def plan(
             is_overtaking = is_busy and _only_waits_for_repair(view, job)
             if runs_backlog_serially(job.spec):
                 line = backlog_of(backlog, view.fires(job), first, now, is_busy=is_busy)
-            if line and job.spec.covers and view.has_earlier_period_open(job, first, now):
+            is_late_period = line is not None and job.spec.covers is not None
+            if is_late_period and (
+                view.has_earlier_period_open(job, first, now)
+                or (is_overtaking and _is_upstream_catching_up(view, job, first, now))
+            ):
                 later.append((now + CHAIN_RECHECK_US, job_id, first))
                 continue
             is_next = line is not None and line is backlog
@@ -203,6 +207,18 @@ def _only_waits_for_repair(view: View, job: Job) -> bool:
         return False
     runs = view.open_executions(job.id)
     return len(runs) < limits.QUEUED_RUNS.maximum and all(run.after for run in runs)
+
+
+def _is_upstream_catching_up(view: View, job: Job, fire_us: Instant, now: Instant) -> bool:
+    """Return whether upstream work for a period is overdue, and not claimed yet.
+
+    A period that was claimed meanwhile would start as soon as that work ends, out of its turn.
+    """
+    needs = view.period_needs(job, fire_us, view.original_time(job, fire_us))
+    return any(
+        (next_us := view.next_us(upstream_id)) and next_us <= now and next_us < end_us
+        for upstream_id, (_, end_us) in needs.items()
+    )
 
 
 def _with_fire_times(view: View, job: Job, skip: Skip) -> Skip:

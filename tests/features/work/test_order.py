@@ -98,6 +98,22 @@ async def test_a_catch_up_waits_for_a_dependent_that_is_busy_with_a_repair(pipel
     assert [each for each in pipeline.done if each != "report/10"] == days(11, 12)
 
 
+async def test_days_that_may_wait_for_a_repair_catch_up_in_turn_after_their_hours(pipeline):
+    waits = {"wait_for_repair": True, "timeout": "7d"}
+    await pipeline.add_periods("hourly", "0 * * * *", covers="previous-hour")
+    await pipeline.add_periods(
+        "load", covers="previous-day", dependencies={"depends_on": ["hourly"], **waits}
+    )
+    await pipeline.add_periods("report", dependencies={"depends_on": ["load"], **waits})
+    pipeline.slow = {"report/10"}
+    pipeline.down_until("12 01:30")
+    assert "load/10" in pipeline.done
+    assert "load/11" not in pipeline.done
+    pipeline.slow = set()
+    pipeline.settle()
+    assert pipeline.done[-3:] == ["report/10", "load/11", "report/11"]
+
+
 async def test_a_job_can_be_left_out(pipeline, three_lost_days):
     await pipeline.repair("extract", downstream=True, exclude=["report"])
     assert pipeline.done == days(11, 12, 13, jobs=["extract", "load"])
