@@ -22,8 +22,10 @@ from msgspec.structs import replace
 
 from app.features.backfills import planning as backfill_planning
 from app.features.notifications import collector, planning, routing
+from app.features.work import candidates, ordering, out_of_date
 from app.features.workflows import past_work, resume, reuse
 from app.writes import executions as execution_writes
+from app.writes import schedule_edits
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
 from engine.federation import handoff, peer, region_choice, reports, turns
@@ -445,6 +447,26 @@ def _chain(name: str, what: str, patch: Patch, sign: str) -> Mutant:
     return Mutant(name, what, patch, "chains", (sign,))
 
 
+def _no_repair_turns(stack: contextlib.ExitStack) -> None:
+    _swap(stack, ordering, "_with_turns", lambda items, _ancestors: items)
+
+
+def _no_period_handover(stack: contextlib.ExitStack) -> None:
+    _swap(stack, schedule_edits, "_period_handover", lambda *_: None)
+
+
+def _nothing_out_of_date(stack: contextlib.ExitStack) -> None:
+    def selected(*arguments: Any, is_stale: bool, original: Any = candidates._is_selected) -> bool:
+        return original(*arguments, is_stale=False)
+
+    _swap(stack, out_of_date, "_judge", lambda *_: {})
+    _swap(stack, candidates, "_is_selected", selected)
+
+
+def _day(name: str, what: str, patch: Patch, sign: str) -> Mutant:
+    return Mutant(name, what, patch, "days", (sign,))
+
+
 # ---- regions ------------------------------------------------------------------------------------
 
 
@@ -541,6 +563,9 @@ MUTANTS = (
     _chain("repair-open", "a repair repeats running work", _repairs_ignore_open_runs, "repeat:"),
     _chain("every-fire", "every_fire_time has no effect", _only_latest_upstream, "order:"),
     _chain("previous", "wait_for_previous has no effect", _no_previous_work, "order:"),
+    _day("repair-turns", "the days of a repair overlap", _no_repair_turns, "overlap:"),
+    _day("handover", "a schedule edit loses a period", _no_period_handover, "no scheduled run"),
+    _day("out-of-date", "work on a replaced result stays", _nothing_out_of_date, "built on"),
     _edit("inserted", "a resume ignores new edges", reuse, "structure_change", "stale"),
     _edit("values", "a resume ignores changed values", reuse, "changed_value", "stale"),
     _edit("defaults", "computed defaults stay", resume, "default_reads_change", "stale"),

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from tests.simulation import handoffs, merging, owning, placing, workflow_edits, world
 from tests.simulation.chains import world as chains
+from tests.simulation.days import world as days
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
 from tests.simulation.raft_sim.identity import identity_world
@@ -45,6 +46,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "mixes": mixes.broken_by,
     "repairs": repairs.broken_by,
     "chains": chains.broken_by,
+    "days": days.broken_by,
     "edits": workflow_edits.broken_by,
     "raft": raft_broken_by,
     "identity": partial(raft_broken_by, kind=identity_world),

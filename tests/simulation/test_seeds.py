@@ -12,6 +12,7 @@ import pytest
 
 from tests.kit.cluster import ROOT
 from tests.simulation.chains.world import ChainWorld
+from tests.simulation.days.world import DayWorld
 from tests.simulation.mixes.world import MixWorld
 from tests.simulation.repairs.world import RepairWorld
 from tests.simulation.runner import broken_by, repeat
@@ -118,6 +119,32 @@ def test_a_chain_is_repaired_in_order_and_completely(seed: int) -> None:
     assert broken_by("chains", range(seed, seed + 1)) == []
 
 
+DAYS = 60
+DAYS_REACH = (
+    *("schedule hour", "schedule day", "schedule month", "repair hour", "repair day"),
+    *("repair month", "rerun day", "outage", "_edit_time", "_edit_zone", "_rename", "_mark_wrong"),
+)
+
+
+@pytest.mark.parametrize("seed", range(1, 4))
+def test_every_period_ends_with_one_current_result(seed: int) -> None:
+    assert broken_by("days", range(seed, seed + 1)) == []
+
+
+@pytest.mark.slow
+def test_periods_survive_edits_outages_and_repeats() -> None:
+    seen: Counter[str] = Counter()
+    for seed in range(DAYS):
+        world = DayWorld(seed)
+        try:
+            world.run()
+        except Exception as error:
+            error.add_note(f"repeat with: {repeat('days', seed)}")
+            raise
+        seen += world.seen
+    assert [event for event in DAYS_REACH if not seen[event]] == []
+
+
 def test_a_resume_after_edits_leaves_no_stale_result(size) -> None:
     assert broken_by("edits", range(size(quick=2, full=60))) == []
 
@@ -173,6 +200,11 @@ from tests.simulation.chains.world import ChainWorld
 world = ChainWorld(41)
 world.run()
 print(world.group.log)
+
+from tests.simulation.days.world import DayWorld
+world = DayWorld(3)
+world.run()
+print([(request.work, request.received) for request in world.warehouse.requests])
 """
 RAFT = """
 import logging, sys

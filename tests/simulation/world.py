@@ -106,7 +106,7 @@ class World:
             Broken: an invariant was violated.
         """
         self.loop.set_exception_handler(self._raised)
-        with _deterministic(self.random):
+        with deterministic(self.random):
             try:
                 self.loop.run_until_complete(self._story())
             finally:
@@ -281,7 +281,7 @@ def _random_fault_rates(rng: random.Random) -> FaultRates:
 
 
 @contextlib.contextmanager
-def _deterministic(rng: random.Random) -> Iterator[None]:
+def deterministic(rng: random.Random) -> Iterator[None]:
     """Make all randomness depend on the seed, and silence the logs of expected failures."""
     fresh = itertools.count()
     draw = rng.randrange(1 << 30)

@@ -107,11 +107,33 @@ def stand_ins(runs, *, jobs, since):
     return sorted(rows, key=lambda row: (order.index(row[3]), row[4]))
 
 
+def replaced_results(runs, *, since, upstream, done, wrong):
+    times = defaultdict(list)
+    for run in runs:
+        is_recent = min(run["completed_at"], run["scheduled_time"]) >= since
+        is_repeat = run["trigger"] in ("replay", "backfill") and run["status"] == "success"
+        is_of_interest = run["reason_code"] == wrong or run["job_id"] in upstream
+        if is_recent and is_repeat and is_of_interest and run["reason_code"] != done:
+            times[run["job_id"]].append(run["scheduled_time"])
+    return [(job, min(own), max(own)) for job, own in times.items()]
+
+
+def run_starts(runs, *, ids, since):
+    return [
+        (run["id"], run["started_at"])
+        for run in runs
+        if run["id"] in ids and run["completed_at"] >= since and run["started_at"]
+    ]
+
+
 def _is_stand_in(run: Row) -> bool:
     return run["trigger"] == "manual" and bool(run["work_key"]) and not run["decides_work"]
 
 
-QUERIES = (stand_ins, last_started_run, work_of_jobs, work_before, work_lost, work_last_done)
+QUERIES = (
+    *(stand_ins, last_started_run, replaced_results, run_starts),
+    *(work_of_jobs, work_before, work_lost, work_last_done),
+)
 
 
 def _work(runs: list[Row]) -> list[Row]:
