@@ -374,6 +374,12 @@ class Executions:
                 )
             return structs.replace(command, was_done=was_done)
         manual = self._context(job, command).with_inputs(command.inputs)
+        if job.spec.covers and job.spec.has_schedule:
+            day = job.dates.date_of(manual.fire_us)
+            warn(
+                f"it runs for {day}, but does not count as that period's scheduled work; for "
+                f"that, use chronosctl job run {job.namespace}/{job.name} --date {day}"
+            )
         latest_us = self._view.fires(job).last_before(manual.fire_us + 1) or 0
         deviation = deviation_of(self._view, job, manual, latest_us) if latest_us else None
         if deviation and (loss := self._view.loss(job.id)):

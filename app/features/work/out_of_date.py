@@ -1,8 +1,8 @@
 """Finds successful work that is out of date. Finding it blocks.
 
 Work is out of date if a user has marked it as wrong, if a result that it needs was replaced after
-its run started, or if it needs work that is out of date. Only a repeat replaces a result, so the
-search starts from the repeats, and usually ends there.
+its run started, or if it needs work that is out of date. The search starts from the repeats
+and manual runs that can replace a result, and usually ends there.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import structlog
+from msgspec import structs
 from starlette.requests import Request
 
 from app.api.deps import actor_of, node_services
@@ -26,6 +27,7 @@ from engine.guard.need import needs_on_job
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
+from engine.model.runs.context import Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.work import WorkRecord
@@ -85,7 +87,7 @@ def find_out_of_date(
             for each in all_candidates(view, past, chain)
             if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
         ]
-        found |= _judge(history, candidates)
+        found |= _judge(history, [*_with_manual_results(candidates)])
     return {key: each for key, each in found.items() if _is_in(each.work, periods)}
 
 
@@ -123,11 +125,47 @@ def _replaced_times(
     parameters = {
         "since": max(0, since_us - (UPSTREAM_AGE_US if upstream else 0)),
         "upstream": upstream,
+        "covering": [key for key in upstream if key in jobs and jobs[key].spec.covers],
         "done": Reason.MARKED_DONE.value,
         "wrong": Reason.MARKED_WRONG.value,
     }
     rows = fetch_all(history, sql("replaced_results"), parameters)
-    return {key: (first_us, last_us + 1) for key, first_us, last_us in rows if key in jobs}
+    return {
+        key: (_start_of_fire_times(jobs[key], first_us), last_us + 1)
+        for key, first_us, last_us in rows
+        if key in jobs
+    }
+
+
+def _start_of_fire_times(job: Job, at_us: Instant) -> Instant:
+    """Return the earliest time with the same period as a run, which may be a manual one."""
+    period = job.dates.period_of(at_us)
+    return min(at_us, job.dates.first_time_from(period.start_us)) if period else at_us
+
+
+def _with_manual_results(candidates: Sequence[Candidate]) -> Iterator[Candidate]:
+    """Let the needed work of a period count as repeated if its job was later run by hand."""
+    jobs = {job.id: job for job, _, _ in candidates if job.spec.covers}
+    by_hand = {
+        (job.id, job.dates.position_of(work.fire_us)): work
+        for job, work, _ in candidates
+        if job.id in jobs and work.cause is Trigger.MANUAL and work.outcome is Outcome.SUCCEEDED
+    }
+
+    def latest(work: WorkRecord) -> WorkRecord:
+        if work.job_id not in jobs or work.reason_code is Reason.MARKED_WRONG:
+            return work
+        position = jobs[work.job_id].dates.position_of(work.fire_us, work.original_us)
+        manual = by_hand.get((work.job_id, position))
+        if manual is None or manual.decided_index < work.decided_index:
+            return work
+        times = {"decided_index": manual.decided_index, "decided_us": manual.decided_us}
+        return structs.replace(work, is_repeated=True, reason_code=None, **times)
+
+    for candidate in candidates:
+        required = candidate.required.items() if by_hand else ()
+        current = {name: [*map(latest, works)] for name, works in required}
+        yield candidate._replace(required=current or candidate.required)
 
 
 def _judge(history: Readable, candidates: Sequence[Candidate]) -> dict[str, OutOfDate]:

@@ -88,3 +88,13 @@ async def test_a_day_is_built_on_the_previous_one_if_the_job_waits_for_that(pipe
     await rerun(pipeline, "ledger", "12")
     await pipeline.repair("ledger")
     assert pipeline.done == days(13, 14, jobs=["ledger"])
+
+
+async def test_running_a_period_by_hand_leaves_its_dependents_out_of_date(pipeline):
+    await pipeline.add_followers()
+    pipeline.run_until("12 09:00")
+    await pipeline.call("jobs/default/extract/trigger", {})
+    assert "--date 2027-03-11" in pipeline.warnings
+    assert sorted(await pipeline.outstanding()) == ["load/11", "report/11"]
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (["load/11", "report/11"], [])

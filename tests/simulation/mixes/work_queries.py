@@ -107,11 +107,13 @@ def stand_ins(runs, *, jobs, since):
     return sorted(rows, key=lambda row: (order.index(row[3]), row[4]))
 
 
-def replaced_results(runs, *, since, upstream, done, wrong):
+def replaced_results(runs, *, since, upstream, covering, done, wrong):
     times = defaultdict(list)
     for run in runs:
         is_recent = min(run["completed_at"], run["scheduled_time"]) >= since
-        is_repeat = run["trigger"] in ("replay", "backfill") and run["status"] == "success"
+        is_by_hand = run["trigger"] == "manual" and run["job_id"] in covering
+        is_repeat = is_by_hand or run["trigger"] in ("replay", "backfill")
+        is_repeat = is_repeat and run["status"] == "success"
         is_of_interest = run["reason_code"] == wrong or run["job_id"] in upstream
         if is_recent and is_repeat and is_of_interest and run["reason_code"] != done:
             times[run["job_id"]].append(run["scheduled_time"])
