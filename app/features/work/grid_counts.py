@@ -175,7 +175,7 @@ class DayCounter:
 
 def _is_uneven(dates: Dates) -> bool:
     """Return whether a job's dates do not follow each other at intervals of about a day."""
-    return bool(dates.past_zones or (dates.covers and dates.covers.unit in ("week", "month")))
+    return bool(dates.past_dating or (dates.covers and dates.covers.unit in ("week", "month")))
 
 
 def _state_of(work: WorkRecord) -> CellState:

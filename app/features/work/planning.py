@@ -68,6 +68,8 @@ class RepairPlan:
     left_out: list[LeftOut] = field(default_factory=list)
     undated: set[str] = field(default_factory=set)
     """The work of earlier days whose job shows no sign of using its date."""
+    overwritten: tuple[Job, WorkRecord] | None = None
+    """The first upstream work that is reused, although its job has run again since."""
 
     @property
     def digest(self) -> str:
@@ -142,6 +144,7 @@ class RepairPlanner:
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
+        plan.overwritten = next(self._overwritten_results(selected), None)
         is_mark = request.mark_done or request.mark_wrong
         ordered = in_order(
             self._view,
@@ -449,6 +452,25 @@ class RepairPlanner:
             repeats=run["id"],
             context=earlier.for_repeat(run["id"], self._actor),
         )
+
+    def _overwritten_results(self, selected: list[Candidate]) -> Iterator[tuple[Job, WorkRecord]]:
+        """Yield the upstream work that is reused, although its job has run again since."""
+        for job, work, required in selected:
+            item = self._plan.items.get(work.key)
+            if item is None or item.action.is_mark:
+                continue
+            for name, works in required.items():
+                upstream = self._view.job(name)
+                # Several pieces of work cannot have passed through one table.
+                if len(works) != 1 or not upstream or upstream.namespace != job.namespace:
+                    continue
+                needed, last = works[0], self._view.last_run(upstream.id)
+                is_reused = (
+                    needed.outcome is Outcome.SUCCEEDED and needed.key not in self._plan.items
+                )
+                has_run_since = last is not None and last.scheduled_us > needed.fire_us
+                if is_reused and has_run_since and upstream.id != job.id:
+                    yield upstream, needed
 
     def _add_outputs(self, past: PastWork, selected: list[Candidate]) -> None:
         """Add their outputs to the records of the work that a planned run reads."""

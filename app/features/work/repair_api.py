@@ -38,6 +38,7 @@ from engine.guard.need import Need, needs_on_job
 from engine.guard.policy.runs import describe_hold
 from engine.model.jobs.job import Job
 from engine.model.runs.repair import Action, Pace, Repair
+from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
 from engine.state.messages.repairs import CancelRepair, StartRepair
 from engine.state.view import View
@@ -74,6 +75,8 @@ async def start_repair(
         return answer(repair_document(services.view, earlier), 202)
     now_us = _planning_time(services, body)
     plan = await run_in_threadpool(_plan, services, node_services(request), body, actor, now_us)
+    if dry_run and plan.overwritten:
+        _warn_about_shared_table(*plan.overwritten)
     token = f"{now_us}-{plan.digest}"
     if body.plan not in ("", token):
         reason = "the work has changed since the preview, so nothing was started"
@@ -145,6 +148,16 @@ def _find(services: Services, identity: str) -> schemas.RepairDetail:
     if (repair := services.view.repair(identity)) is None:
         raise not_found("repair", identity, "use an ID from chronosctl run repair list")
     return repair_document(services.view, repair)
+
+
+def _warn_about_shared_table(upstream: Job, work: WorkRecord) -> None:
+    day = upstream.dates.date_of(work.fire_us, work.original_us)
+    message = (
+        f"{upstream.name} is not repeated for {day}, and has run for a later time since; if it "
+        "passes its data through one table or file, use chronosctl repair "
+        f"{upstream.namespace}/{upstream.name} --date {day} --which all --downstream instead"
+    )
+    add_warning("job", (upstream.namespace, upstream.name), "jobs", message)
 
 
 def _check_marks(body: schemas.RepairRequest) -> None:

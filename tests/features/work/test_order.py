@@ -172,3 +172,12 @@ async def test_a_workflow_can_be_repeated_from_a_step(pipeline):
     assert pipeline.done == days(10, 11)
     await pipeline.repair("nightly", which="all", since="2027-03-10", from_steps=["load"])
     assert pipeline.done == days(10, 11, jobs=["load", "report"])
+
+
+async def test_the_preview_warns_if_a_later_day_may_have_overwritten_what_it_needs(pipeline):
+    await pipeline.add_followers()
+    pipeline.failing = {"load/10"}
+    for time, warns in (("11 09:00", False), ("12 09:00", True)):
+        pipeline.run_until(time)
+        await pipeline.call("repairs?dry_run=true", {"jobs": ["extract"], "downstream": True})
+        assert ("default/extract --date 2027-03-10 --which all" in pipeline.warnings) == warns
