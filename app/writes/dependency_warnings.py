@@ -42,6 +42,9 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
         return
     if spec.follows_upstream:
         return
+    if upstream.covers and upstream.covers.lag and not spec.covers:
+        reason = f"{upstream.name} covers {upstream.covers}, but this job has its fire time's date"
+        yield Problem("covers", reason, "set covers too, or remove its schedule")
     following_us = fires.next_after(fire_us) or fire_us
     needs_all = spec.dependencies and spec.dependencies.every_fire_time
     is_daily_or_rarer = following_us - fire_us >= DAY_US - HOUR_US

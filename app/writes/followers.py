@@ -13,6 +13,7 @@ from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.following import can_be_followed, inherited_covers, with_upstream_timing
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
+from engine.timing.parse import MANUALLY
 
 
 def resolved_follower(
@@ -46,7 +47,8 @@ def resolved_follower(
     resolved = with_upstream_timing(structs.replace(spec, covers=stated_covers), upstreams)
     known = (resolved, stored.spec) if stored else (resolved,)
     for name in ("schedule", "timezone", "calendar"):
-        if document.get(name) and all(document[name] != getattr(each, name) for each in known):
+        is_stated = document.get(name) not in (None, "", MANUALLY)  # the default of a workflow
+        if is_stated and all(document[name] != getattr(each, name) for each in known):
             reason = f"{name} is ignored, because the job has the fire times of its upstream"
             hint = "remove it, or write a schedule and remove follows_upstream"
             warn(spec, Problem(name, reason, hint))

@@ -293,7 +293,10 @@ class Jobs:
         if is_move and not spec.covers:
             return self._as_move(command, job)
         is_being_disabled = job.enabled and not command.enabled
-        if is_being_disabled and job.spec.timezone == spec.timezone:
+        if is_being_disabled and (job.spec.timezone, job.spec.covers) == (
+            spec.timezone,
+            spec.covers,
+        ):
             return command
         handover = self._fires.schedule_handover(job, spec)
         if handover and not job.enabled:

@@ -17,15 +17,15 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
 from engine.timing.moves import day_start
 from engine.timing.originals import original_time
-from engine.timing.periods import Covers, Dates, PastZone
+from engine.timing.periods import Covers, Dates, PastDating
 from engine.timing.zones import find_zone
 
-PAST_ZONES_MAX: Final = 8
-"""How many earlier time zones a job remembers."""
+PAST_DATING_MAX: Final = 8
+"""How many earlier time zones and values of `covers` a job remembers."""
 
 
 def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Handover | None:
-    """Return how a job moves to another schedule or time zone; None if it just starts afresh.
+    """Return how a job moves to another schedule, zone or `covers`; None if it starts afresh.
 
     Raises:
         InvalidDocument: the job's next period would be due before its latest one.
@@ -33,11 +33,33 @@ def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> H
     is_retimed = job.spec.timing != spec.timing
     # Regions share a job's schedule, but not its past.
     is_shared = spec.region_config or view.locator.other_runners(job)
-    if not is_retimed or is_shared or spec.runs_elsewhere or not view.rules().has_periods:
+    if is_shared or spec.runs_elsewhere or not view.rules().has_periods:
         return None
-    if spec.covers:
+    if bool(spec.covers) != bool(job.spec.covers):
+        _warn_about_shifted_dates(view, job, spec, now_us)
+    has_other_periods = job.spec.covers and job.spec.covers is not spec.covers
+    if spec.covers and (is_retimed or has_other_periods):
         return _period_handover(view, job, spec, spec.covers, now_us)
-    return _dropped_day(view, job, spec, now_us)
+    return _dropped_day(view, job, spec, now_us) if is_retimed else None
+
+
+def _warn_about_shifted_dates(view: View, job: Job, spec: JobSpec, now_us: Instant) -> None:
+    """Say which date a job gets next, if gaining or losing `covers` changes that."""
+    next_us = view.fires_of(spec, job.id).next_after(now_us)
+    if next_us is None or view.last_run(job.id) is None:
+        return
+    before, after = (
+        Dates(each.covers, spec.timezone).date_of(next_us) for each in (job.spec, spec)
+    )
+    if before == after:
+        return
+    reason = f"the next run gets the date {after} instead of {before}"
+    if spec.covers:
+        hint = "its earlier runs now count for the periods before their fire times too"
+    else:
+        reason = f"it loses covers: {job.spec.covers}, so {reason}"
+        hint = f"write covers again, or {before} gets no run"
+    warn(spec, Problem("covers", reason, hint))
 
 
 def first_undecided_fire(
@@ -62,25 +84,32 @@ def _period_handover(
     if not undecided_us:
         return None
     # An edit that also adds `covers` says what the earlier runs have covered too.
-    before = job.dates._replace(covers=covers)
-    after = before._replace(timezone=spec.timezone, past_zones=())
+    former = job.spec.covers or covers
+    before, after = job.dates._replace(covers=former), Dates(covers, spec.timezone)
     latest_us = _latest_decided_fire(view, job, before, undecided_us)
     has_run = bool(latest_us > job.created_at or view.last_run(job.id) or view.is_busy(job.id))
-    past_zones = job.past_zones
-    if has_run and spec.timezone != job.spec.timezone:
-        until_us = max([latest_us, *(past.until_us for past in past_zones)])
-        past_zones = (*past_zones, PastZone(until_us, job.spec.timezone))[-PAST_ZONES_MAX:]
+    past_dating = job.past_dating
+    if has_run and (spec.timezone, covers) != (job.spec.timezone, former):
+        until_us = max([latest_us, *(past.until_us for past in past_dating)])
+        past_dating = (*past_dating, PastDating(until_us, job.spec.timezone, former))[
+            -PAST_DATING_MAX:
+        ]
     handover = Handover(
         pending_us=pending_us,
         next_us=None,
         past=(),
         pinned=(),
-        past_zones=past_zones,
+        past_dating=past_dating,
         decided_us=latest_us if has_run else 0,
     )
     schedule = view.fires_of(spec, job.id)
-    if pending_us is None:  # the job is disabled, and owes no period
-        return structs.replace(handover, next_us=schedule.next_after(now_us))
+    edited = structs.replace(job, spec=spec, past_dating=past_dating)
+    # A disabled job owes no period, and periods of another length cannot be continued.
+    if pending_us is None or covers.unit != former.unit:
+        next_us = schedule.next_after(min(now_us, (pending_us or now_us + 1) - 1))
+        if pending_us:
+            _describe_next_period(view, edited, handover.decided_us, next_us, now_us)
+        return structs.replace(handover, next_us=next_us)
     owed = before.position_of(pending_us, view.original_time(job, pending_us))
     decided = before.position_of(latest_us, view.original_time(job, latest_us)) if has_run else 0
     # The new time of the owed period can be earlier by that period, and by a change of time zone.
@@ -92,10 +121,13 @@ def _period_handover(
         next_us = schedule.next_after(next_us)
     if next_us is not None and has_run and next_us <= latest_us:
         reason = "would make the next period due before the run for the previous one"
+        if covers is not former:
+            raise InvalidDocument(
+                [Problem("covers", reason, "also move it to a later time of day")]
+            )
         hint = "move the time of day and the time zone in two edits, with a run between them"
         raise InvalidDocument([Problem("timezone", reason, hint)])
-    edited = structs.replace(job, spec=spec, past_zones=past_zones)
-    _describe_next_period(view, edited, next_us, now_us)
+    _describe_next_period(view, edited, handover.decided_us, next_us, now_us)
     return structs.replace(handover, next_us=next_us)
 
 
@@ -104,17 +136,27 @@ def _latest_decided_fire(view: View, job: Job, dates: Dates, undecided_us: Insta
     fire_us = view.fires(job).last_before(undecided_us) or 0
     if not job.decided_us:
         return fire_us
-    position = dates._replace(past_zones=()).position_of(fire_us, view.original_time(job, fire_us))
+    position = dates._replace(past_dating=()).position_of(fire_us, view.original_time(job, fire_us))
     has_fired_since_edit = position > dates.position_of(job.decided_us)
     return fire_us if has_fired_since_edit else job.decided_us
 
 
-def _describe_next_period(view: View, job: Job, next_us: Instant | None, now_us: Instant) -> None:
+def _describe_next_period(
+    view: View, job: Job, latest_us: Instant, next_us: Instant | None, now_us: Instant
+) -> None:
     if next_us is None or job.spec.follows_upstream:
         return
     when = "now" if next_us <= now_us else f"at {_local(job.spec, next_us):%Y-%m-%d %H:%M %Z}"
     reason = f"the next run is for {job.dates.date_of(next_us)}, and starts {when}"
-    hint = "no period is left out or repeated"
+    latest, period = (
+        job.dates.period_of(latest_us) if latest_us else None,
+        job.dates.period_of(next_us),
+    )
+    hint = "it continues where the latest run ended" if latest else "it is the job's first"
+    if latest and period and latest.end_us != period.start_us:
+        first, last = (_local(job.spec, at) for at in sorted((latest.end_us, period.start_us)))
+        effect = "gets no run" if latest.end_us < period.start_us else "is covered twice"
+        hint = f"the time from {first:%Y-%m-%d %H:%M} to {last:%Y-%m-%d %H:%M} {effect}"
     if followers := sum(other.spec.follows_upstream for other in view.waited_for_by(job.id)):
         hint += f", and dependents without a schedule ({followers}) move with it"
     warn(job.spec, Problem("schedule", reason, hint))

@@ -42,6 +42,9 @@ from engine.state.worker_registry import describe_worker
 RARE_US: Final = 12 * 3_600_000_000
 """A fire time that overlaps an open run counts as missed if the next one is this far away."""
 
+OUTAGE_US: Final = 60_000_000
+"""If a wait has run out more than this long ago, the scheduler was not running meanwhile."""
+
 EARLIER_RUN: Final = "an earlier run of the job"
 
 Restrictions: TypeAlias = Mapping[JobId, Obstacle]
@@ -281,6 +284,9 @@ def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
     if check.after and run.due_us > at:
         return structs.replace(run, after=check.after, waited=check.summary)
     if check.after and job.spec.dependencies:
+        if job.spec.covers and at - run.due_us > OUTAGE_US:  # its upstream has yet to catch up
+            due_us = at + job.spec.dependencies.timeout_us
+            return structs.replace(run, due_us=due_us, after=check.after, waited=check.summary)
         timeout = format_duration(job.spec.dependencies.timeout_us)
         return Obstacle(
             Reason.DEPENDENCY, f"dependencies: not over within {timeout}: {check.summary}"

@@ -50,7 +50,7 @@ from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
 from engine.state.work_ledger import WorkLedger
 from engine.state.worker_registry import Workers
-from engine.timing.periods import PastZone
+from engine.timing.periods import PastDating
 from engine.timing.schedule import Span
 
 REQUESTS_MAX = 10_000
@@ -308,5 +308,5 @@ class State:
             return job
         # The outermost workflow decides the date and the period.
         spec = structs.replace(job.spec, covers=run.context.covers or job.spec.covers)
-        zone = PastZone(FOREVER_US, run.context.timezone)
-        return structs.replace(job, spec=spec, past_zones=(zone,))
+        zone = PastDating(FOREVER_US, run.context.timezone, spec.covers)
+        return structs.replace(job, spec=spec, past_dating=(zone,))

@@ -5,6 +5,7 @@ A job without `covers` has no periods. The date of its work is that of the fire 
 
 from __future__ import annotations
 
+from calendar import monthrange
 from datetime import date, timedelta
 from enum import StrEnum
 from functools import lru_cache
@@ -59,11 +60,12 @@ class Period(NamedTuple):
     date: date
 
 
-class PastZone(NamedTuple):
-    """The time zone that a job had for its fire times up to `until_us`."""
+class PastDating(NamedTuple):
+    """The time zone and `covers` that a job had up to its fire time `until_us`."""
 
     until_us: Instant
     timezone: str
+    covers: Covers | None
 
 
 class Dates(NamedTuple):
@@ -74,18 +76,27 @@ class Dates(NamedTuple):
 
     covers: Covers | None
     timezone: str
-    past_zones: tuple[PastZone, ...] = ()
+    past_dating: tuple[PastDating, ...] = ()
 
     def zone_at(self, fire_us: Instant) -> str:
         """Return the time zone of a fire time's date."""
-        zones = (past.timezone for past in self.past_zones if fire_us <= past.until_us)
-        return next(zones, self.timezone)
+        return self._settings_at(fire_us)[1]
+
+    def covers_at(self, fire_us: Instant) -> Covers | None:
+        """Return the `covers` that applies to a fire time."""
+        return self._settings_at(fire_us)[0]
 
     def period_of(self, fire_us: Instant, original_us: Instant = 0) -> Period | None:
         """Return the period that a fire time covers, or None if the job has no `covers`."""
-        if self.covers is None:
+        covers, timezone = self._settings_at(fire_us)
+        if covers is None:
             return None
-        return _period(self.covers, self.zone_at(fire_us), original_us or fire_us)
+        period = _period(covers, timezone, original_us or fire_us)
+        edits = [past.until_us for past in self.past_dating if past.until_us < fire_us]
+        if edits and (previous := self.period_of(edits[-1])) and _follows(covers, previous, period):
+            # The first period in a new time zone is longer or shorter, so that no hour is lost.
+            return period._replace(start_us=previous.end_us)
+        return period
 
     def date_of(self, fire_us: Instant, original_us: Instant = 0) -> date:
         """Return the date of a fire time's work.
@@ -108,11 +119,11 @@ class Dates(NamedTuple):
     def first_time_of(self, day: date) -> Instant:
         """Return the earliest possible fire time whose work has this date, or a later one."""
         since_us = -DAY_US
-        for until_us, timezone in self.past_zones:
-            if (first_us := self._first_time_in(timezone, day)) <= until_us:
+        for until_us, timezone, covers in self.past_dating:
+            if (first_us := _first_time_of(self.covers and covers, timezone, day)) <= until_us:
                 return max(since_us, first_us)
             since_us = until_us + 1
-        return max(since_us, self._first_time_in(self.timezone, day))
+        return max(since_us, _first_time_of(self.covers, self.timezone, day))
 
     def first_time_with(self, day: date) -> Instant:
         """Like `first_time_of`, but counting the week or month that a day is in the middle of."""
@@ -130,9 +141,11 @@ class Dates(NamedTuple):
         """Return the earliest possible fire time whose period starts at or after an instant."""
         return _first_time_from(self.covers, find_zone(self.zone_at(start_us)), start_us)
 
-    def _first_time_in(self, timezone: str, day: date) -> Instant:
-        zone = find_zone(timezone)
-        return _first_time_from(self.covers, zone, _midnight(zone, day))
+    def _settings_at(self, fire_us: Instant) -> tuple[Covers | None, str]:
+        for until_us, timezone, covers in self.past_dating:
+            if fire_us <= until_us:
+                return self.covers and covers, timezone
+        return self.covers, self.timezone
 
 
 @lru_cache(1024)
@@ -151,6 +164,26 @@ def _period(covers: Covers, timezone: str, at_us: Instant) -> Period:
     start_us = _boundary(covers, zone, at_us, -covers.lag)
     end_us = _boundary(covers, zone, at_us, 1 - covers.lag)
     return Period(start_us, end_us, _date_at(zone, start_us))
+
+
+def _follows(covers: Covers, previous: Period, period: Period) -> bool:
+    """Return whether a period is the next after another, which may be in another time zone."""
+    if covers is Covers.PREVIOUS_HOUR:
+        return abs(period.start_us - previous.end_us) < HOUR_US
+    is_next = period.date == last_day_of(covers, previous.date) + timedelta(days=1)
+    return is_next and previous.end_us < period.end_us
+
+
+def last_day_of(covers: Covers, first_day: date) -> date:
+    """Return the last day of the period that begins on a day."""
+    if covers is Covers.PREVIOUS_MONTH:
+        return first_day.replace(day=monthrange(first_day.year, first_day.month)[1])
+    return first_day + timedelta(days=6 if covers is Covers.PREVIOUS_WEEK else 0)
+
+
+def _first_time_of(covers: Covers | None, timezone: str, day: date) -> Instant:
+    zone = find_zone(timezone)
+    return _first_time_from(covers, zone, _midnight(zone, day))
 
 
 def _first_time_from(covers: Covers | None, zone: Zone, start_us: Instant) -> Instant:

@@ -6,7 +6,7 @@ from typing import Final
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
-from engine.timing.periods import PastZone
+from engine.timing.periods import PastDating
 
 CANARY_FIELDS: Final = frozenset(
     {
@@ -86,7 +86,7 @@ class Handover(Value, frozen=True, kw_only=True):
     Attributes:
         pinned: after a change of calendar, the new `Job.pinned`.
         missed: the fire times that this change moves into the past, with their original times.
-        past_zones: after a change of time zone, the new `Job.past_zones`.
+        past_dating: after a change of time zone or `covers`, the new `Job.past_dating`.
         decided_us: with `covers`, the new `Job.decided_us`.
     """
 
@@ -95,7 +95,7 @@ class Handover(Value, frozen=True, kw_only=True):
     past: tuple[ScheduleSpan, ...]
     pinned: Pins | None = None
     missed: tuple[tuple[Instant, Instant], ...] = ()
-    past_zones: tuple[PastZone, ...] = ()
+    past_dating: tuple[PastDating, ...] = ()
     decided_us: Instant = 0
 
 

@@ -15,7 +15,7 @@ from engine.model.runs.inputs import run_values_read
 from engine.model.validation.reader import Reader
 from engine.timing.closures import ClosedRule
 from engine.timing.parse import schedule_of
-from engine.timing.periods import Covers, Dates, repeated_period
+from engine.timing.periods import Covers, Dates, last_day_of, repeated_period
 from engine.timing.schedule import Span
 
 _DATE_VALUES: Final = frozenset(
@@ -78,12 +78,13 @@ def needed_times(job: Job, fire_us: Instant, original_us: Instant, upstream: Job
         return (start_us, end_us) if fires > 1 else None
     if part is Covers.PREVIOUS_HOUR:
         return upstream.dates.first_time_from(start_us), upstream.dates.first_time_from(end_us)
-    is_made_of_days = part.unit == "day" and covers.unit != "hour"
-    if is_made_of_days or part.unit == covers.unit:
-        # Dates are matched instead of instants, because the two time zones may differ.
-        days = round(timedelta(microseconds=end_us - start_us) / timedelta(days=1))
-        return upstream.dates.times_of(first_day, first_day + timedelta(days=days - 1))
-    return None
+    if covers.longest_us < part.longest_us:
+        return None
+    # Dates are matched instead of instants, because the two time zones may differ.
+    last_day = last_day_of(covers, first_day)
+    if (covers.unit, part.unit) == ("month", "week"):  # a month needs the weeks that end in it
+        last_day -= timedelta(days=6)
+    return upstream.dates.times_of(first_day, last_day)
 
 
 def uses_date(spec: JobSpec) -> bool:

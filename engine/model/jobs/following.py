@@ -78,7 +78,7 @@ def _ranked(upstreams: Sequence[Job]) -> list[Job]:
 def _rank(job: Job) -> tuple[int, int]:
     """Return how often a job fires, and a number that is lower the later in its day it does."""
     schedule = schedule_of(job.spec.timing._replace(starts_us=None, ends_us=None), job.id)
-    days = job.dates._replace(covers=Covers.DAY, past_zones=())
+    days = job.dates._replace(covers=Covers.DAY, past_dating=())
     first_day = days.date_of(SAMPLE_START_US)
     start_us = days.first_time_of(first_day) - 1
     fires = schedule.count(start_us, start_us + SAMPLE_US)

@@ -21,7 +21,7 @@ from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.parse import MANUALLY, Timing, schedule_of
-from engine.timing.periods import Covers, Dates, PastZone
+from engine.timing.periods import Covers, Dates, PastDating
 from engine.timing.schedule import Schedule
 from engine.timing.windows import jittered_start
 from engine.timing.zones import find_zone
@@ -549,8 +549,8 @@ class Job(Value, frozen=True, kw_only=True):
     """Marks the former version with which open runs finish after the job has moved."""
     secret_holders: tuple[SecretHolder, ...] | None = None
     """The users who entered the secrets of the job's template, or None if that is unknown."""
-    past_zones: tuple[PastZone, ...] = ()
-    """With `covers`, the job's earlier time zones, so that past work keeps its date."""
+    past_dating: tuple[PastDating, ...] = ()
+    """With `covers`, the job's earlier zones and `covers`, so that past work keeps its date."""
     stopped_before_us: Instant = 0
     """With `covers`, the first fire time that did not happen because the job was disabled."""
     decided_us: Instant = 0
@@ -565,7 +565,7 @@ class Job(Value, frozen=True, kw_only=True):
     @property
     def dates(self) -> Dates:
         """The mapping between the job's fire times and the dates of their work."""
-        return Dates(self.spec.covers, self.spec.timezone, self.past_zones)
+        return Dates(self.spec.covers, self.spec.timezone, self.past_dating)
 
     @property
     def max_wait_us(self) -> int | None:

@@ -30,7 +30,7 @@ from engine.model.targets.workflow import (
     WorkflowSteps,
     expressions_of,
 )
-from engine.timing.periods import PastZone
+from engine.timing.periods import PastDating
 
 GRAPH_CACHE_SIZE: Final = 1_000
 _STRING: Final = re.compile(r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""")
@@ -310,5 +310,8 @@ def step_job(workflow: Job, node: str) -> Job | None:
         updated_by=workflow.updated_by,
         upgraded_version=workflow.upgraded_version,
         # A step has no time zone of its own, so its dates are always those of the workflow.
-        past_zones=(*workflow.past_zones, PastZone(FOREVER_US, workflow.spec.timezone)),
+        past_dating=(
+            *workflow.past_dating,
+            PastDating(FOREVER_US, workflow.spec.timezone, spec.covers),
+        ),
     )

@@ -88,7 +88,7 @@ def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejecte
         for dependency in dependencies:
             if dependency not in waits and not job_id_by_name(state, dependency):
                 message = f"there is no job {dependency} to wait for"
-                hint = "create that job first, or create both jobs in one request"
+                hint = "create that job first or in the same request, or use its new name"
                 return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
     return None
 

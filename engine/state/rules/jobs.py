@@ -332,7 +332,7 @@ def _next_version(state: State, job: Job, command: UpdateJob, context: Context) 
         updated_by=context.actor,
         past=handover.past if handover else past,
         pinned=_pins_after(job, command),
-        past_zones=(handover and handover.past_zones) or job.past_zones,
+        past_dating=(handover and handover.past_dating) or job.past_dating,
         decided_us=(handover and handover.decided_us) or job.decided_us,
     )
 
@@ -357,7 +357,8 @@ def _save_version(
     state: State, job: Job, changed: Job, command: UpdateJob, context: Context
 ) -> Iterator[Event]:
     next_us = command.handover.next_us if command.handover else command.next_us
-    if _keeps_position(job, command):
+    hands_over_periods = command.handover and job.spec.covers is not command.spec.covers
+    if _keeps_position(job, command) and not hands_over_periods:
         next_us = state.next_us.get(job.id)
     is_kept = command.canary is not None or (
         context.rules.records_attempt_versions and is_version_in_use(state, job)

@@ -186,7 +186,7 @@ def _step_context(state: State, run: Execution, going: StepStart, identity: str)
         identity,
         fire_us,
         timezone=dates.zone_at(fire_us),
-        covers=dates.covers,
+        covers=dates.covers_at(fire_us),
         original_us=parent.original_us,
         work=work,
         initiator=parent.initiator,

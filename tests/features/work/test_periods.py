@@ -179,3 +179,55 @@ async def test_a_date_without_a_period_is_refused(pipeline, schedule, covers, da
 async def test_a_period_that_cannot_work_is_refused(pipeline, fields, expected):
     document = {"name": "job", "schedule": "@daily", "url": "https://target.test/"} | fields
     assert expected in str(await pipeline.call("jobs", document, status=400))
+
+
+async def test_other_covers_continue_with_the_next_date(pipeline):
+    await pipeline.add_followers()
+    pipeline.run_until("11 08:00")
+    patch = {"covers": "day"}
+    assert "later time" in str(
+        await pipeline.call("jobs/default/extract", patch, method="PATCH", status=400)
+    )
+    await pipeline.edit("extract", covers="day", schedule="0 23 * * *")
+    pipeline.run_until("12 23:30")
+    await pipeline.edit("extract", covers="previous-day")
+    pipeline.run_until("15 23:30")
+    assert pipeline.done == days(10, 11, 12, 13, 14)
+    assert (await pipeline.grid("days=5&through=2027-03-14"))["load"] == [{"succeeded": 1}] * 5
+
+
+async def test_an_edit_names_the_days_that_get_no_run(pipeline, extract):
+    pipeline.run_until("12 19:00")  # a Friday
+    warnings = await pipeline.edit("extract", schedule="5 18 * * 1-5")
+    assert "from 2027-03-12 00:00 to 2027-03-14 00:00 gets no run" in warnings
+    assert "write covers again, or 2027-03-14 gets no run" in await pipeline.edit(
+        "extract", covers=None
+    )
+
+
+@pytest.mark.parametrize("zone", ["Asia/Tokyo", "America/New_York"])
+async def test_the_first_period_in_a_new_zone_begins_where_the_last_ended(pipeline, zone):
+    await pipeline.add("extract", "0 12 * * *", "run.period.start", covers="previous-day")
+    pipeline.run_until("11 13:00")
+    await pipeline.edit("extract", timezone=zone)
+    pipeline.run_until("12 23:00")
+    assert pipeline.done == ["extract/10T00:00:00Z", "extract/11T00:00:00Z"]
+
+
+async def test_a_month_needs_the_weeks_that_end_in_it(pipeline):
+    await pipeline.add_periods("week", "0 6 * * MON", covers="previous-week")
+    await pipeline.add_periods("month", covers="previous-month", dependencies=["week"])
+    selection = [{"job": "month", "at": "2027-02-01"}]
+    await pipeline.repair("week", since="2027-02-08", until="2027-03-01", which="all")
+    assert (await pipeline.repair(selection=selection, which="all"))["left_out"]
+    await pipeline.repair(selection=[{"job": "week", "at": "2027-02-01"}], which="all")
+    await pipeline.repair(selection=selection, which="all")
+    assert pipeline.done == ["month/2027-02-01"]
+
+
+async def test_a_waiting_run_survives_an_outage_beyond_its_timeout(pipeline):
+    await pipeline.add_periods("feed", "0 6 * * *", covers="previous-day")
+    await pipeline.add_periods("use", "0 1 * * *", covers="previous-day", dependencies=["feed"])
+    pipeline.run_until("11 02:00")
+    pipeline.down_until("12 09:00")
+    assert pipeline.done == days(10, 11, jobs=("feed", "use"))

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
+from itertools import product
 from typing import NamedTuple
 from urllib.parse import parse_qsl, urlsplit
 from zoneinfo import ZoneInfo
@@ -115,9 +116,15 @@ class Warehouse:
         if link.unit == "hour":
             possible = [(period, period + HOUR)]
         else:
-            possible = [_bounds(link, period, zone) for zone in ZONES]
+            starts, ends = zip(*(_bounds(link, period, zone) for zone in ZONES), strict=True)
+            possible = [*product(starts, ends)]  # the zone may have changed in between
+        if following := self._latest.get(Work(link, _following(link, period))):
+            ensure(request.end == following.start, f"period: {request.work} ends out of place")
+        if previous := self._latest.get(Work(link, _preceding(link, period))):
+            ensure(request.start == previous.end, f"period: {request.work} starts out of place")
         ensure(bounds in possible, f"period: {request.work} has the bounds {bounds}")
-        earliest = request.start if link.covers == "day" else request.end
+        # The current day may have begun in the job's new zone while it goes on in the former one.
+        earliest = min(possible)[0] if link.covers == "day" else request.end
         ensure(request.received >= earliest, f"period: {request.work} runs before {earliest}")
         if earlier := self._latest.get(request.work):
             is_same = bounds == (earlier.start, earlier.end)
@@ -194,6 +201,12 @@ def _following(link: Link, period: Period) -> Period:
     if link.unit == "month":
         return (period + 31 * DAY).replace(day=1)
     return period + (HOUR if link.unit == "hour" else DAY)
+
+
+def _preceding(link: Link, period: Period) -> Period:
+    if link.unit == "month":
+        return (period - DAY).replace(day=1)
+    return period - (HOUR if link.unit == "hour" else DAY)
 
 
 def _bounds(link: Link, day: date, zone: str) -> tuple[datetime, datetime]:
