@@ -169,6 +169,7 @@ scheduling/pauses:
   replace: {pau_0f3c...: $(last 'pau_\w+'), "2027-03-27": $(date -d tomorrow +%F)}
 scheduling/periods:
   setup: job default/hourly-load
+  settings: {dispatcher: {commands: {modes: [host]}}}
   replace: {"2026-12-30": $(date -ud '3 days ago' +%F)}
 scheduling/repairing-runs:
   setup: job default/extract && STATUS=503 job default/report && run default/report

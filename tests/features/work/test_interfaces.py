@@ -90,7 +90,9 @@ async def compare_interfaces(pipeline, job, days):
     fires = [work for work in reversed(listed) if work["kind"] == "fire_time"]
     assert rows == [(int(work["date"][8:]), work["outcome"]) for work in fires]
     outstanding = await pipeline.call(f"work?job={job}&outstanding=true")
-    assert days_of(outstanding["work"]) == having("failed", "missed")
+    out_of_date = days_of(work for work in fires if work["is_out_of_date"])
+    assert {*out_of_date} <= {*having("succeeded")}
+    assert days_of(outstanding["work"]) == sorted(having("failed", "missed") + out_of_date)
 
     letters = await pipeline.call(f"dead-letters?job=default/{job}")
     assert days_of(letters["dead_letters"]) == having("failed")
@@ -101,7 +103,7 @@ async def compare_interfaces(pipeline, job, days):
     assert missed["fires"] >= len(having("missed"))
 
     repair = await pipeline.call("repairs?dry_run=true", {"jobs": [job]})
-    assert days_of(repair["items"] + repair["left_out"]) == having("failed", "missed")
+    assert days_of(repair["items"] + repair["left_out"]) == days_of(outstanding["work"])
     for which, outcomes in {
         "failed": ["failed"],
         "undone": ["failed", "missed", "skipped"],

@@ -104,7 +104,7 @@ def repair_across_a_failover(nodes, sink):
     pause = nodes.call("pauses", {"scope": "job:default/load"})["id"]
     request = {"jobs": ["extract", "poll"], "downstream": True}
     path = f"repairs/{nodes.call('repairs', request)['id']}"
-    wait_for(lambda: nodes.call(path)["counts"] == {"succeeded": 4, "waiting": 4})
+    wait_for(lambda: nodes.call(path)["counts"] == {"succeeded": 3, "waiting": 5})
     nodes.leader().kill()
     nodes.leader().request("DELETE", f"/api/v1/pauses/{pause}")
     wait_for(lambda: nodes.call(path)["ended_at"], what="the repair ends")
