@@ -184,6 +184,8 @@ class RepairPlanner:
         if action.is_mark or self._was_released(candidate):
             candidate = candidate._replace(required={})
         context = self._context(past, candidate)
+        # If it is blocked, such work keeps its success, and is out of date only if it really is.
+        is_stale = work.outcome is Outcome.SUCCEEDED and self._request.which != "all"
         item = self._obstacle(candidate, action, context) or RepairItem(
             work=work.key,
             job_id=job.id,
@@ -195,7 +197,7 @@ class RepairPlanner:
                 (name, tuple(other.key for other in works))
                 for name, works in candidate.required.items()
             ),
-            was_lost=work.outcome.is_loss,
+            was_lost=work.outcome.is_loss or is_stale,
             timezone=context.timezone,
             reason=reason,
         )

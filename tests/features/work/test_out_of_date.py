@@ -98,3 +98,12 @@ async def test_running_a_period_by_hand_leaves_its_dependents_out_of_date(pipeli
     assert sorted(await pipeline.outstanding()) == ["load/11", "report/11"]
     await pipeline.repair("extract", downstream=True)
     assert (pipeline.done, await pipeline.outstanding()) == (["load/11", "report/11"], [])
+
+
+async def test_it_keeps_its_success_if_the_repair_of_its_upstream_fails(pipeline):
+    await pipeline.add_chain()
+    pipeline.failing = {"extract/11"}
+    pipeline.run_until("11 09:00")
+    await pipeline.call("jobs/default/load/backfill", {"from": "2027-03-11T00:00:00Z"})
+    await pipeline.repair("extract", downstream=True)
+    assert await pipeline.outstanding() == ["extract/11", "report/11"]
