@@ -1,4 +1,4 @@
-"""Finds successful work that is out of date. Finding it blocks.
+"""Finds successful work that is out of date. The functions block while they read the history.
 
 Work is out of date if a user has marked it as wrong, if a result that it needs was replaced after
 its run started, or if it needs work that is out of date. The search starts from the repeats

@@ -184,7 +184,7 @@ class RepairPlanner:
         if action.is_mark or self._was_released(candidate):
             candidate = candidate._replace(required={})
         context = self._context(past, candidate)
-        # If it is blocked, such work keeps its success, and is out of date only if it really is.
+        # A success that runs only because of its upstream must not become missed if that fails.
         is_stale = work.outcome is Outcome.SUCCEEDED and self._request.which != "all"
         item = self._obstacle(candidate, action, context) or RepairItem(
             work=work.key,

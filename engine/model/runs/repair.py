@@ -51,7 +51,8 @@ class RepairItem(Value, frozen=True, kw_only=True):
         context: the context of the new run. It is dropped once that exists, like `checkpoint`.
         repeats: the earlier run or skip, if the new run repeats one.
         needs: the keys of the work that it depends on, by the `namespace/name` of its job.
-        was_lost: whether the work was outstanding. Other work becomes so if it is blocked.
+        was_lost: whether the work was outstanding, or runs only because its upstream does. Other
+            work is recorded as missed if it is blocked.
         timezone: that of the run's date, if the job's may have changed since.
         run: the run that did the work.
     """
