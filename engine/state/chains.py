@@ -16,7 +16,7 @@ from engine.model.jobs.job import Job
 from engine.model.pause import pause_of
 from engine.model.runs.execution import Execution, Trigger
 from engine.model.runs.reason import Reason
-from engine.state.dependencies import job_id_by_name
+from engine.state.dependencies import awaits_only_running_work, job_id_by_name
 from engine.state.pause_index import pauses_for
 from engine.state.run_queue import waits_in_turn
 from engine.state.state import State
@@ -98,7 +98,7 @@ def _active_times(state: State, job: Job, now: Instant) -> Iterator[Instant]:
 def _is_active(state: State, run: Execution, now: Instant) -> bool:
     """Return whether a run can end without a user's action or other work."""
     if run.after:
-        return run.id in state.awaited.ready
+        return run.id in state.awaited.ready or awaits_only_running_work(state, run)
     if run.wants:
         return now - run.due_us < WORKER_WAIT_US
     if run.wait_reason is Reason.OVERLAP:

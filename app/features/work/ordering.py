@@ -53,7 +53,11 @@ def _all_upstream(view: View, job_id: JobId) -> set[JobId]:
 def _depth_first(
     items: Collection[RepairItem], blockers: dict[str, set[str]], *, newest_first: bool
 ) -> Iterator[RepairItem]:
-    """Yield items by their times, except that each is followed by the items that it releases."""
+    """Yield items by their times, except that each is followed by the items that it releases.
+
+    An item that would overwrite a result which others have yet to read comes after them, unless
+    they need that very item.
+    """
     by_key = {item.work: item for item in items}
     by_time = sorted(items, key=lambda item: -item.fire_us if newest_first else item.fire_us)
     ranks = {item.work: rank for rank, item in enumerate(by_time)}
@@ -63,13 +67,48 @@ def _depth_first(
             followers[other].append(key)
     due = [rank for key, rank in ranks.items() if not blockers[key]]
     released: list[int] = []
-    while due or released:
-        item = by_time[heapq.heappop(released or due)]
+    readers = _Readers(items)
+    postponed: dict[JobId, int] = {}
+    while due or released or postponed:
+        if due or released:
+            item = by_time[heapq.heappop(released or due)]
+            if readers.are_waiting_for(item.job_id):
+                postponed[item.job_id] = ranks[item.work]
+                continue
+        else:
+            item = by_time[min(postponed.values())]
+            del postponed[item.job_id]
         yield item
+        readers.note_done(item)
+        for job_id in [key for key in postponed if not readers.are_waiting_for(key)]:
+            heapq.heappush(due, postponed.pop(job_id))
         for key in followers[item.work]:
             blockers[key].remove(item.work)
             if not blockers[key]:
                 heapq.heappush(due if by_key[key].job_id == item.job_id else released, ranks[key])
+
+
+class _Readers:
+    """Tracks which items have yet to read the latest result of each job."""
+
+    def __init__(self, items: Collection[RepairItem]):
+        self._readers = defaultdict[str, set[str]](set)
+        self._latest: dict[JobId, str] = {}
+        job_of = {item.work: item.job_id for item in items}
+        for item in items:
+            for _, keys in item.needs:
+                # Several pieces of work cannot have passed through one table.
+                if len(keys) == 1 and job_of.get(keys[0]) != item.job_id:
+                    self._readers[keys[0]].add(item.work)
+
+    def are_waiting_for(self, job_id: JobId) -> bool:
+        return job_id in self._latest and bool(self._readers[self._latest[job_id]])
+
+    def note_done(self, item: RepairItem) -> None:
+        self._latest[item.job_id] = item.work
+        for _, keys in item.needs:
+            if len(keys) == 1:
+                self._readers[keys[0]].discard(item.work)
 
 
 def _blockers(
