@@ -64,7 +64,7 @@ def as_dependency(state: State, work: WorkRecord, dependent: Job | None = None) 
         # A repair recorded it as open, and its run has ended without deciding it.
         work = structs.replace(work, status=Status.SKIPPED, reason="its repeat has no result")
     run = open_run(state, work.job_id, work.key)
-    if run and (run.repair or work.status is not Status.SUCCESS):
+    if run and (run.repair or not work.has_result):
         return work.opened(run.id)
     return work.opened() if state.work.is_in_repair(work.key) else work
 
@@ -155,6 +155,17 @@ def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
     if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         return [[run] for run in runs if run]
     return [runs] if runs and all(runs) else []
+
+
+def awaits_only_running_work(state: State, execution: Execution) -> bool:
+    """Return whether a waiting run has all the results that it needs, or they are being made."""
+    job = state.version_before_move(execution) or state.jobs[execution.job_id]
+    open_ids = (key for job_id in execution.after for key in state.open_by_job.get(job_id, ()))
+    running = {key for key in open_ids if state.executions[key].status is Status.RUNNING}
+    if not running:
+        return False
+    required = _required(state, job, execution.full_context).values()
+    return all(work.has_result or work.run in running for works in required for work in works)
 
 
 def runs_to_recheck(state: State, most: int) -> list[Execution]:

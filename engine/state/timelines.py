@@ -176,12 +176,12 @@ def _pruned(state: State, job_id: JobId, timeline: list[WorkRecord]) -> list[Wor
     successes = [
         work
         for work in timeline
-        if work.key not in needed and work.last_us > periods_us and work.status is Status.SUCCESS
+        if work.key not in needed and work.last_us > periods_us and work.has_result
     ]
     gaps = [
         work
         for work in timeline
-        if work.key not in needed and work.last_us > since_us and work.status is not Status.SUCCESS
+        if work.key not in needed and work.last_us > since_us and not work.has_result
     ]
     kept = bounded(gaps, GAPS_MAX) + [work for work in timeline if work.key in needed]
     for work in bounded(successes, SUCCESSES_MAX):

@@ -124,8 +124,7 @@ def _is_selected(work: WorkRecord, request: RepairRequest, *, is_stale: bool) ->
     if work.cause is Trigger.WORKFLOW or work.reason_code is Reason.OTHER_REGION:
         return False
     if request.mark_wrong:
-        is_marked = work.reason_code is Reason.MARKED_WRONG
-        return work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time and not is_marked
+        return work.outcome is Outcome.SUCCEEDED and work.cause.has_fire_time and not work.is_wrong
     if work.is_outstanding or work.outcome is Outcome.OPEN:
         return True
     if work.outcome is Outcome.SUCCEEDED and is_stale:

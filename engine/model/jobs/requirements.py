@@ -128,7 +128,7 @@ def judge(
     for name, works in required.items():
         if pending := [work for work in works if work.status is Status.PENDING]:
             awaited.append(_name(name, pending[0], at))
-        elif lost := [work for work in works if not _meets(work.status, condition)]:
+        elif lost := [work for work in works if not _meets(work, condition)]:
             unmet[name] = lost[0]
         elif condition in (Condition.ANY_SUCCESS, Condition.ANY_COMPLETE):
             return Verdict()
@@ -162,12 +162,12 @@ def outputs_of(required: Mapping[str, Sequence[WorkRecord]]) -> dict[str, dict[s
     return {name: works[-1].outputs for name, works in required.items() if works}
 
 
-def _meets(status: Status, condition: Condition) -> bool:
+def _meets(work: WorkRecord, condition: Condition) -> bool:
     if condition is Condition.ALL_COMPLETE:
         return True
     if condition is Condition.ANY_COMPLETE:
-        return status is not Status.SKIPPED
-    return status is Status.SUCCESS
+        return work.status is not Status.SKIPPED
+    return work.has_result
 
 
 def _name(job: str, work: WorkRecord, at: Instant) -> str:
@@ -175,6 +175,8 @@ def _name(job: str, work: WorkRecord, at: Instant) -> str:
 
 
 def _describe(job: str, work: WorkRecord, at: Instant) -> str:
+    if work.is_wrong:
+        return f"{_name(job, work, at)} was marked as wrong"
     text = work.reason
     if work.reason_code is Reason.DEPENDENCY and len(text) >= NESTED_REASON_MAX:
         text = "its own dependencies were not met"

@@ -60,6 +60,16 @@ class WorkRecord(Value, frozen=True, kw_only=True):
         return self.fire_us < self.last_us
 
     @property
+    def is_wrong(self) -> bool:
+        """Whether the work has succeeded, but a user has marked its result as wrong."""
+        return self.status is Status.SUCCESS and self.reason_code is Reason.MARKED_WRONG
+
+    @property
+    def has_result(self) -> bool:
+        """Whether the work has a result on which dependents can build."""
+        return self.status is Status.SUCCESS and not self.is_wrong
+
+    @property
     def is_outstanding(self) -> bool:
         """Whether the work needs a repair. A request that a later one replaced does not."""
         is_replaced = self.reason_code is Reason.REPLACED and not self.cause.has_fire_time

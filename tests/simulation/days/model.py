@@ -65,7 +65,7 @@ class Warehouse:
         self._latest: dict[Work, Request] = {}
         self._staged: dict[Link, Request] = {}
         self._troubled = set[Work]()
-        """The work that has failed, and may therefore have made its dependents skip their runs."""
+        """The work that has failed or was wrong, so that its dependents may have skipped runs."""
 
     def receive(
         self, url: str, run: str, origin: str, fire_time: datetime, now: datetime
@@ -96,6 +96,10 @@ class Warehouse:
             self.results[request.work] = request
         else:
             self._troubled.add(request.work)
+
+    def mark_wrong(self, work: Work) -> None:
+        self.results[work].is_wrong = True
+        self._troubled.add(work)
 
     def check_results(self, now: datetime) -> None:
         """Check that each period that is due has had its run, and has a current result."""
@@ -136,6 +140,8 @@ class Warehouse:
             intruder = writer and writer.overwritten_by
             if not intruder or needed.link.unit != reader.work.link.unit:
                 continue
+            if self._was_released(intruder):  # a documented limit
+                continue
             if reader.origin == SCHEDULE:
                 is_repair = writer.origin == intruder.origin not in (SCHEDULE, RERUN)
                 # Later periods do not wait for a run that needs a repair.
@@ -145,6 +151,13 @@ class Warehouse:
             else:
                 overlaps = reader.origin == writer.origin == intruder.origin != RERUN
             ensure(not overlaps, f"overlap: {intruder.work} starts before {reader.work} has ended")
+
+    def _was_released(self, request: Request) -> bool:
+        """Return whether a scheduled run has waited for a repair of work further upstream."""
+        if request.origin != SCHEDULE or not request.work.link.waits_for_repair:
+            return False
+        used = filter(None, request.basis.values())
+        return any(each.origin != SCHEDULE or self._was_released(each) for each in used)
 
     def _was_missed(self, request: Request) -> bool:
         was_down = any(start < request.fire_time < end - HOUR / 60 for start, end in self.outages)

@@ -127,7 +127,7 @@ class Owner:
         )
         if plan.items:
             ensure(len(plan.items) == 1, f"period: {request.work} selects {[*plan.items]}")
-            self._warehouse.results[request.work].is_wrong = True
+            self._warehouse.mark_wrong(request.work)
 
     async def _repair_some(self) -> None:
         link, since = self._rng.choice(self._scenario.links), self._rng.choice(("2d", "60d"))
