@@ -54,6 +54,7 @@ from engine.state.rules import (
     calendars,
     endings,
     executions,
+    job_edits,
     jobs,
     redrives,
     requested_runs,
@@ -141,11 +142,12 @@ def _no_line(stack: contextlib.ExitStack) -> None:
 
 
 def _one_version(stack: contextlib.ExitStack) -> None:
-    _swap(stack, jobs, "is_version_in_use", lambda _state, _job: False)
+    _swap(stack, job_edits, "is_version_in_use", lambda _state, _job: False)
 
 
 def _disabled_waits(stack: contextlib.ExitStack) -> None:
-    _swap(stack, jobs, "cancel_pending_scheduled_runs", lambda _state, _job, _context: ())
+    for module in (jobs, job_edits):
+        _swap(stack, module, "cancel_pending_scheduled_runs", lambda _state, _job, _context: ())
 
 
 def _early_watermark(stack: contextlib.ExitStack) -> None:
@@ -190,7 +192,7 @@ def _unasked(stack: contextlib.ExitStack) -> None:
 
 
 def _edits_leave_due(stack: contextlib.ExitStack) -> None:
-    for module in (jobs, calendars):
+    for module in (jobs, job_edits, calendars):
         _swap(stack, module, "reject_undecided_fire", lambda _state, _job, _skip, _at: None)
 
 

@@ -23,7 +23,8 @@ from engine.state.rules.endings import (
     reject_stale_move,
     running_backfills,
 )
-from engine.state.rules.jobs import is_version_in_use, job_not_found
+from engine.state.rules.job_edits import is_version_in_use
+from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
