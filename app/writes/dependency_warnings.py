@@ -57,6 +57,10 @@ def dependency_warnings(view: View, spec: JobSpec, upstream: JobSpec) -> Iterato
     )
     if not (before_us and after_us):
         return
+    if spec.covers and fires.count(before_us, after_us) > 1:
+        reason = f"{upstream.name} runs less often, so this job uses its latest run"
+        hint = f"if it needs the same {spec.covers.unit}, give both jobs the same covers"
+        yield Problem(FIELD, reason, hint)
     is_as_frequent = (
         fires.count(before_us, after_us) == upstream_fires.count(fire_us, following_us) == 1
     )

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 from msgspec import structs
 
 from app.writes.policies import warn
+from app.writes.schedule_edits import first_dropped_date
 from engine.core.errors import InvalidDocument, Problem
+from engine.guard.caller import access_of
+from engine.guard.need import needs_on_job
 from engine.model.jobs.dependencies import sort_by_dependencies
-from engine.model.jobs.following import can_be_followed, inherited_covers, with_upstream_timing
+from engine.model.jobs.following import can_be_followed, inherited_fields, with_upstream_timing
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
 from engine.timing.parse import MANUALLY
+
+_CHECKED_FIELDS: Final = ("schedule", "timezone", "calendar", "covers")
+"""The inherited fields that get a warning if a document has another value for them."""
 
 
 def resolved_follower(
@@ -43,10 +49,9 @@ def resolved_follower(
         reason = f"is missing, and {upstreams[0].name} has no fire times to share"
         hint = "give one of the two a schedule, or start this job with a trigger"
         raise InvalidDocument([Problem("schedule", reason, hint)])
-    stated_covers = spec.covers if document.get("covers") else None
-    resolved = with_upstream_timing(structs.replace(spec, covers=stated_covers), upstreams)
+    resolved = with_upstream_timing(spec, upstreams)
     known = (resolved, stored.spec) if stored else (resolved,)
-    for name in ("schedule", "timezone", "calendar"):
+    for name in filter(_CHECKED_FIELDS.__contains__, inherited_fields(spec)):
         is_stated = document.get(name) not in (None, "", MANUALLY)  # the default of a workflow
         if is_stated and all(document[name] != getattr(each, name) for each in known):
             reason = f"{name} is ignored, because the job has the fire times of its upstream"
@@ -61,17 +66,31 @@ def changed_followers(view: View, job: Job, spec: JobSpec) -> list[tuple[Job, Jo
         return []
     edited, changes = {_name(job): structs.replace(job, spec=spec)}, []
     for follower in _followers_in_order(view, job):
-        own = follower.spec
-        if own.covers is inherited_covers(_upstreams(view, own, {})):
-            own = structs.replace(own, covers=None)
-        new = with_upstream_timing(own, _upstreams(view, own, edited))
+        new = with_upstream_timing(follower.spec, _upstreams(view, follower.spec, edited))
         if new != follower.spec:
             edited[_name(follower)] = structs.replace(follower, spec=new)
             changes.append((follower, new))
-    if any(not new.has_schedule for _, new in changes):
-        reason = "its dependents without a schedule no longer have any fire times"
-        warn(spec, Problem("schedule", reason, "give them a schedule, or start them by a trigger"))
     return changes
+
+
+def check_lost_days(view: View, changes: Sequence[tuple[Job, JobSpec]], actor: str) -> None:
+    """Warn about followers that an edit leaves without a run for some days.
+
+    Raises:
+        InvalidDocument: the actor may not edit such a follower, whose team would not notice.
+    """
+    access = access_of(actor)
+    for follower, new in changes:
+        if not follower.enabled or (day := first_dropped_date(view, follower, new)) is None:
+            continue
+        if not all(map(access.permits, needs_on_job("job:update", follower))):
+            reason = f"a dependent without a schedule would get no run for {day}"
+            hint = (
+                "you may not edit that job; ask its owners to give it a schedule of its own first"
+            )
+            raise InvalidDocument([Problem("schedule", reason, hint)])
+        reason = f"it has the fire times of its upstream, and so gets no run for {day}"
+        warn(new, Problem("schedule", reason, "if it needs one, give it a schedule or a trigger"))
 
 
 def allows_trial(view: View, job: Job) -> bool:

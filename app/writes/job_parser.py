@@ -103,7 +103,8 @@ class JobParser:
 
     def warn_about_dependents(self, job: Job, spec: JobSpec) -> None:
         """Warn if a job's new fire times no longer fit those of the jobs that depend on it."""
-        if job.spec.has_same_fire_times(spec) or not spec.has_schedule:
+        is_unchanged = job.spec.has_same_fire_times(spec) and job.spec.covers is spec.covers
+        if is_unchanged or not spec.has_schedule:
             return
         for dependent in self._view.waited_for_by(job.id):
             if dependent.namespace == spec.namespace:  # others may be hidden

@@ -10,16 +10,17 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from app.writes.fire_times import FireTimes
-from app.writes.followers import allows_trial, changed_followers, resolved_follower
+from app.writes.followers import allows_trial, changed_followers, check_lost_days, resolved_follower
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
 from app.writes.level import ClusterLevel
-from app.writes.policies import REQUEST_WARNINGS, Policies, add_warning, warn
+from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
 from app.writes.renames import check_not_renamed, with_renamed_dependents
 from app.writes.selectors import scoped_job, warn_about_reach
+from app.writes.timed_edits import TimedEdits
 from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
@@ -107,6 +108,7 @@ class Jobs:
         self._proposer = proposer
         self._view = view
         self._fires = fires
+        self._edits = TimedEdits(fires, level)
         self._level = level
         self._policies = policies
         self._clock = clock
@@ -239,7 +241,7 @@ class Jobs:
                 warn(spec, Problem("namespace", reason, hint))
             version = (if_version or present.version) + 1
             command = structs.replace(
-                self._timed_edit(present, spec, enabled, f"version {version} by {actor}"),
+                self._edits.edit(present, spec, enabled, f"version {version} by {actor}"),
                 if_version=if_version,
                 comment=comment,
                 canary=canary,
@@ -248,10 +250,11 @@ class Jobs:
                 review=review,
                 secret_holders=holders,
             )
-            command = self._with_handover(command, present, is_move=is_move)
+            command = self._edits.with_handover(command, present, is_move=is_move)
             changes = changed_followers(self._view, present, spec)
+            check_lost_days(self._view, changes, actor)
             derived = tuple(
-                self._derived_edit(dependent, new, is_move=is_move)
+                self._edits.derived_edit(dependent, new, is_move=is_move)
                 for dependent, new in with_renamed_dependents(self._view, present, spec, changes)
             )
             return structs.replace(command, derived=derived)
@@ -268,71 +271,9 @@ class Jobs:
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
 
-    def _timed_edit(self, job: Job, spec: JobSpec, enabled: bool, cause: str) -> UpdateJob:
-        """Return an edit with its next fire time, and with the due ones that it skips."""
-        keeps = spec.has_same_fire_times(job.spec) and enabled
-        if enabled and not (keeps and job.enabled):
-            self._fires.warn_if_passed(spec)
-        by_calendar = self._fires.calendar_version(spec)
-        return UpdateJob(
-            id=job.id,
-            spec=spec,
-            enabled=enabled,
-            next_us=self._fires.resumed(structs.replace(job, spec=spec)) if enabled else None,
-            superseded=None if keeps else self._fires.due(job, cause),
-            is_exact=self._level.rules.edits_decide_due_fires,
-            by_calendar=by_calendar,
-        )
-
-    def _with_handover(self, command: UpdateJob, job: Job, *, is_move: bool) -> UpdateJob:
-        """Make an edit hand over the job's pending fire time, where that keeps or records a day."""
-        spec = command.spec
-        if command.enabled and (handover := self._fires.calendar_handover(job, spec)):
-            self._fires.warn_about_handovers([(job, handover)])
-            return structs.replace(command, handover=handover, superseded=None)
-        if is_move and not spec.covers:
-            return self._as_move(command, job)
-        is_being_disabled = job.enabled and not command.enabled
-        if is_being_disabled and (job.spec.timezone, job.spec.covers) == (
-            spec.timezone,
-            spec.covers,
-        ):
-            return command
-        handover = self._fires.schedule_handover(job, spec)
-        if handover and not job.enabled:
-            handover = structs.replace(handover, next_us=command.next_us)
-        if handover is None or is_being_disabled:
-            return structs.replace(command, handover=handover)
-        return structs.replace(command, handover=handover, superseded=None)
-
-    def _derived_edit(self, job: Job, spec: JobSpec, *, is_move: bool) -> UpdateJob:
-        """Return the edit that gives a dependent the new name or fire times of its upstream."""
-        is_renamed = spec.depends_on != job.spec.depends_on
-        comment = f"an upstream job {'was renamed' if is_renamed else 'has a new schedule'}"
-        command = self._timed_edit(job, spec, job.enabled, "an edit of its upstream job")
-        command = structs.replace(command, if_version=job.version, comment=comment)
-        token = REQUEST_WARNINGS.set(None)  # the caller may not be allowed to see this job
-        try:
-            return self._with_handover(command, job, is_move=is_move and not is_renamed)
-        finally:
-            REQUEST_WARNINGS.reset(token)
-
     def _records_holders(self, spec: JobSpec) -> bool:
         is_template_request = TEMPLATE_TAG in spec.tags and bool(spec.webhook.url)
         return is_template_request and self._level.rules.records_secret_holders
-
-    def _as_move(self, command: UpdateJob, job: Job) -> UpdateJob:
-        """Make an edit move the pending fire time. A trial begins with the period after that."""
-        handover = self._fires.handover(job, command.spec)
-        if handover is None or command.enabled != job.enabled:
-            return command
-        if (rule := command.canary) and rule.trial:
-            pending_us = handover.pending_us
-            handover = structs.replace(handover, next_us=pending_us, past=job.past)
-            since_us = max([pending_us or 0, *(span.until_us for span in job.past)])
-            trial = structs.replace(rule.trial, since_us=since_us)
-            command = structs.replace(command, canary=structs.replace(rule, trial=trial))
-        return structs.replace(command, handover=handover, superseded=None)
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
         """Enable or disable a job. A user who enables it also approves its version.

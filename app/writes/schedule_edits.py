@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import date, datetime
 from typing import Final
 from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
 from app.writes.policies import warn
-from engine.core.clock import DAY_US, to_datetime
+from engine.core.clock import DAY_US, FOREVER_US, to_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.canary import Handover
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.coverage import needed_times
+from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.state.view import View
 from engine.timing.moves import day_start
 from engine.timing.originals import original_time
@@ -22,6 +23,8 @@ from engine.timing.zones import find_zone
 
 PAST_DATING_MAX: Final = 8
 """How many earlier time zones and values of `covers` a job remembers."""
+COMPARED_FIRES: Final = 60
+"""How many of a job's coming periods are looked up in its new schedule."""
 
 
 def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Handover | None:
@@ -37,10 +40,19 @@ def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> H
         return None
     if bool(spec.covers) != bool(job.spec.covers):
         _warn_about_shifted_dates(view, job, spec, now_us)
+    if is_retimed and job.spec.covers and not spec.follows_upstream:
+        _warn_about_dropped_periods(view, job, spec)
     has_other_periods = job.spec.covers and job.spec.covers is not spec.covers
     if spec.covers and (is_retimed or has_other_periods):
         return _period_handover(view, job, spec, spec.covers, now_us)
     return _dropped_day(view, job, spec, now_us) if is_retimed else None
+
+
+def _warn_about_dropped_periods(view: View, job: Job, spec: JobSpec) -> None:
+    if day := first_dropped_date(view, job, spec):
+        reason = f"the new schedule leaves some periods without a run, such as {day}"
+        hint = "to make up for them later, restore the schedule and repair with --which incomplete"
+        warn(spec, Problem("schedule", reason, hint))
 
 
 def _warn_about_shifted_dates(view: View, job: Job, spec: JobSpec, now_us: Instant) -> None:
@@ -60,6 +72,19 @@ def _warn_about_shifted_dates(view: View, job: Job, spec: JobSpec, now_us: Insta
         reason = f"it loses covers: {job.spec.covers}, so {reason}"
         hint = f"write covers again, or {before} gets no run"
     warn(spec, Problem("covers", reason, hint))
+
+
+def first_dropped_date(view: View, job: Job, spec: JobSpec) -> date | None:
+    """Return a coming date that has a run under a job's schedule, and none after an edit."""
+    schedule, edited = view.fires_of(spec, job.id), unsaved_job(spec, job_id=job.id)
+    # The handover decides on the period that is pending.
+    after_us = max(view.now_us, view.next_us(job.id) or 0) if spec.has_schedule else view.now_us
+    for fire_us in view.fires(job).between(after_us, FOREVER_US, COMPARED_FIRES):
+        original_us = view.original_time(job, fire_us)
+        times = needed_times(job, fire_us, original_us, edited) if spec.covers else None
+        if not spec.has_schedule or (times and not schedule.count(times[0] - 1, times[1] - 1)):
+            return job.dates.date_of(fire_us, original_us)
+    return None
 
 
 def first_undecided_fire(

@@ -50,6 +50,8 @@ class Versions:
         config["enabled"] = job.enabled
         # the meaning in versions that predate this field
         config.setdefault("window_start", "fixed")
+        if config.get("inherits_covers"):  # its upstream may have another value by now
+            del config["covers"]
         try:
             changed = await self._jobs.update(
                 job.id,

@@ -54,6 +54,7 @@ _FIELD_LEVELS: Final = {
     "keep_log": 7,
     "covers": 7,
     "follows_upstream": 7,
+    "inherits_covers": 7,
     "latest_only": 7,
     "compatibility": 7,
 }

@@ -141,6 +141,14 @@ class Dates(NamedTuple):
         """Return the earliest possible fire time whose period starts at or after an instant."""
         return _first_time_from(self.covers, find_zone(self.zone_at(start_us)), start_us)
 
+    def times_with_period_of(self, fire_us: Instant) -> Span:
+        """Return the range of the fire times that cover the same period as this one."""
+        covers, timezone = self._settings_at(fire_us)
+        if covers is None:
+            return fire_us, fire_us + 1
+        zone = find_zone(timezone)
+        return _boundary(covers, zone, fire_us, 0), _boundary(covers, zone, fire_us, 1)
+
     def _settings_at(self, fire_us: Instant) -> tuple[Covers | None, str]:
         for until_us, timezone, covers in self.past_dating:
             if fire_us <= until_us:

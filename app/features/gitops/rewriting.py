@@ -84,7 +84,8 @@ def _as_in_file(spec: JobSpec, original: Document, defaults: Defaults) -> JobSpe
     is_workflow = original["kind"] == workflow_document.KIND
     own, _ = _parsed(workflow_document.as_job(original) if is_workflow else original, defaults)
     if spec.follows_upstream and own.follows_upstream:
-        spec = structs.replace(with_timing_of(spec, own), covers=own.covers and spec.covers)
+        covers = None if spec.inherits_covers else spec.covers
+        spec = structs.replace(with_timing_of(spec, own), covers=covers)
     values = {name: getattr(own, name) for name in spec.set_by_upgrade}
     return structs.replace(spec, **values, set_by_upgrade=())
 

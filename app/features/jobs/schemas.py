@@ -113,6 +113,8 @@ class JobDocument(ResponseModel):
     """
     follows_upstream: NotRequired[Annotated[bool, Field(default=False)]]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[Annotated[bool, Field(default=False)]]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[Annotated[str, Field(default="UTC")]]

@@ -25,6 +25,7 @@ from engine.model.runs.execution import Execution, Status
 from engine.model.runs.work import WorkRecord, open_work, unscheduled_work
 from engine.state.view import View
 from engine.timing.local_days import day_at
+from engine.timing.parse import schedule_of
 from engine.timing.schedule import Span
 from engine.timing.zones import find_zone
 
@@ -76,6 +77,8 @@ class PastWork:
         for job in map(self._jobs.__getitem__, whole):
             for period, spec in self._unscheduled_periods(job):
                 self._add_fire_times(period, spec, most=None if is_complete else 1)
+            if is_complete and job.spec.covers:
+                self._add_dropped_periods(job)
         self._add_stand_ins()
 
     def of(self, job: Job) -> list[WorkRecord]:
@@ -157,6 +160,10 @@ class PastWork:
         return previous
 
     def _extend(self, job: Job, start_us: Instant, end_us: Instant) -> None:
+        if job.spec.covers and 0 < start_us < end_us:  # a period's run may have had another time
+            start_us = min(start_us, job.dates.times_with_period_of(start_us)[0])
+            period_end_us = job.dates.times_with_period_of(end_us - 1)[1]
+            end_us = max(end_us, min(period_end_us, self._now_us + 1))
         start, end = self._periods.get(job.id, (start_us, end_us))
         self._jobs[job.id], self._periods[job.id] = job, (min(start, start_us), max(end, end_us))
 
@@ -178,6 +185,41 @@ class PastWork:
                     job.id, change.at_us + 1, following.at_us, "the job was disabled"
                 )
                 yield period, self.schedules.spec_at(job, period.fire_us)
+
+    def _add_dropped_periods(self, job: Job) -> None:
+        """Add the periods that have a fire time now, but had none under an earlier schedule."""
+        dates, records = job.dates, self._records[job.id]
+        start_us, end_us = self._periods[job.id]
+        end_us = min(end_us, self._view.next_us(job.id) or end_us)
+        known = {
+            dates.position_of(work.fire_us, work.original_us)
+            for work in records.values()
+            if work.cause.has_fire_time
+        }
+        for change, following in pairwise(self.schedules.changes[job.id]):
+            after_us, last_us = max(change.at_us, start_us - 1), min(following.at_us, end_us - 1)
+            if after_us >= last_us:
+                continue
+            spec = self.schedules.spec_at(job, last_us)
+            if spec.has_same_schedule(job.spec):
+                continue
+            former = schedule_of(spec.timing, job.id)
+            fires = self._view.fires(job).between(after_us, last_us, self._remaining + 1)
+            self._count(len(fires))
+            for fire_us in fires:
+                original_us = self._view.original_time(job, fire_us)
+                position = dates.position_of(fire_us, original_us)
+                first_us, next_us = dates.times_with_period_of(original_us)
+                # Its record may have expired.
+                was_scheduled = former.count(first_us - 1, min(next_us - 1, following.at_us))
+                if position not in known and not was_scheduled:
+                    known.add(position)
+                    work = unscheduled_work(
+                        job.id, fire_us, fire_us, "the job had another schedule"
+                    )
+                    moved_from = 0 if original_us == fire_us else original_us
+                    work = structs.replace(work.at(fire_us), original_us=moved_from)
+                    records[work.key] = work
 
     def _add_fire_times(self, period: WorkRecord, spec: JobSpec, most: int | None = None) -> None:
         """Add those fire times of a range that have no record of their own.

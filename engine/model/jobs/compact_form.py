@@ -9,7 +9,7 @@ from msgspec import structs
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import READ_ONLY, Defaults, job_document, parse_job
 from engine.model.jobs.explicit_fields import as_written, is_explicit
-from engine.model.jobs.following import COPIED_FIELDS
+from engine.model.jobs.following import inherited_fields
 from engine.model.jobs.job import Document, Job, unsaved_job
 from engine.model.jobs.short_form import PERIOD_DEFAULTS
 
@@ -34,7 +34,7 @@ def compact_document(job: Job, defaults: Defaults) -> Document:
             if name not in (*required, "webhook", "dispatch")
         }
         if job.spec.follows_upstream:
-            derived = (*COPIED_FIELDS, "follows_upstream")
+            derived = (*inherited_fields(job.spec), "follows_upstream", "inherits_covers")
             compact = {name: value for name, value in compact.items() if name not in derived}
         spec, _ = parse_job({"namespace": "default"} | compact, job, defaults)
         if spec == structs.replace(job.spec, written=()):

@@ -179,8 +179,9 @@ def parse_job(
         follows_upstream=reader.flag("follows_upstream", False) or is_follower,
         latest_only=reader.flag("latest_only", False),
     )
+    says_inherited = reader.flag("inherits_covers", False)
     if spec.follows_upstream:
-        spec = _as_follower(reader, spec, stored)
+        spec = _as_follower(reader, spec, stored, says_inherited=says_inherited)
     spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
@@ -216,7 +217,9 @@ def parse_job(
     return spec, enabled
 
 
-def _as_follower(reader: Reader, spec: JobSpec, stored: Job | None) -> JobSpec:
+def _as_follower(
+    reader: Reader, spec: JobSpec, stored: Job | None, *, says_inherited: bool
+) -> JobSpec:
     """Return a follower with the fire times that it has so far. The write looks up its upstream."""
     if not spec.depends_on:
         reason = "is missing, and the job has no dependencies whose fire times it could share"
@@ -224,6 +227,10 @@ def _as_follower(reader: Reader, spec: JobSpec, stored: Job | None) -> JobSpec:
     if spec.region_config:
         reason = "is needed for a job with a region_config"
         reader.add_problem("schedule", reason, "write the schedule of its upstream job")
+    # A user who reads a job and changes its `covers` need not remove `inherits_covers` too.
+    is_changed = stored is not None and spec.covers is not stored.spec.covers
+    inherits = not spec.covers or (says_inherited and not is_changed)
+    spec = structs.replace(spec, inherits_covers=inherits)
     if stored is None or not stored.spec.follows_upstream:
         return spec
     covers = spec.covers or stored.spec.covers
@@ -484,6 +491,7 @@ def job_document(
         "on_closed": str(spec.on_closed),
         **({"covers": str(spec.covers)} if spec.covers else {}),
         **({"follows_upstream": True} if spec.follows_upstream else {}),
+        **({"inherits_covers": True} if spec.inherits_covers and spec.covers else {}),
         **({"latest_only": True} if spec.latest_only else {}),
         **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
         "retry_policy": retry_policy_document(spec.retry_policy),

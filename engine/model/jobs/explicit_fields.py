@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.jobs.document import DEFAULTABLE, Defaults, job_document
+from engine.model.jobs.following import inherited_fields
 from engine.model.jobs.job import (
     NO_RETRY_POLICY,
     READ_BACK_FIELD,
@@ -132,9 +133,11 @@ def explicit_field_markers(
     is_read_back = stored is not None and (said is not None or READ_BACK_FIELD in document)
     user_document = _normalize_aliases(said) if said is not None else document
     written_keys = user_document.keys() if not is_read_back or said is not None else ()
-    markers = []
+    markers, inherited = [], inherited_fields(spec)
     lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
     for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
+        if field.path in inherited:  # it changes with the upstream, and never counts as set
+            continue
         differs = value is not field.default and value != field.default
         wrote = field.parts[0] in written_keys and _has_path(user_document, field.parts)
         if not wrote and is_read_back and stored is not None:
@@ -212,6 +215,8 @@ def is_explicit(spec: JobSpec, name: str) -> bool:
 
 def _was_explicit(spec: JobSpec, field: _Field, value: Any) -> bool:
     """Return whether the user explicitly set a stored job's field, given its value."""
+    if spec.follows_upstream and field.path in inherited_fields(spec):
+        return False
     if value is field.default or value == field.default:
         return field.path in spec.written
     return not spec.written or f"-{field.path}" not in spec.written

@@ -21,7 +21,7 @@ _COPIED: Final = (
     *("calendar", "on_closed", "schedule_seed"),
 )
 COPIED_FIELDS: Final = tuple(name.replace("_us", "_at") for name in _COPIED)
-"""The fields of a job document that a follower takes from its upstream."""
+"""The fields of a job document that every follower takes from its upstream."""
 _UNSCHEDULED: Final = JobSpec(name="-", schedule=MANUALLY)
 _PERIOD_STARTS: Final = {
     "hour": "@hourly",
@@ -37,6 +37,13 @@ def can_be_followed(spec: JobSpec) -> bool:
     return spec.has_schedule and not is_reboot(spec.schedule) and not is_relative
 
 
+def inherited_fields(spec: JobSpec) -> tuple[str, ...]:
+    """Return the fields of a job's document that only show the values of its upstream."""
+    if not spec.follows_upstream:
+        return ()
+    return (*COPIED_FIELDS, "covers") if spec.inherits_covers else COPIED_FIELDS
+
+
 def with_upstream_timing(spec: JobSpec, upstreams: Sequence[Job]) -> JobSpec:
     """Return a follower with the fire times of its upstream, and by default its `covers`.
 
@@ -44,8 +51,8 @@ def with_upstream_timing(spec: JobSpec, upstreams: Sequence[Job]) -> JobSpec:
     """
     if not (scheduled := _ranked(upstreams)):
         return with_timing_of(spec, _UNSCHEDULED)
-    source, covers = scheduled[0], spec.covers or inherited_covers(upstreams)
-    timezone = source.spec.timezone
+    source, timezone = scheduled[0], scheduled[0].spec.timezone
+    covers = _rarest_covers(scheduled) if spec.inherits_covers else spec.covers
     if covers and repeated_period(covers, source.spec.timing, source.id):
         # It waits for all the runs of a period, from the moment at which the period is over.
         timing = structs.replace(
@@ -58,13 +65,6 @@ def with_upstream_timing(spec: JobSpec, upstreams: Sequence[Job]) -> JobSpec:
     return structs.replace(with_timing_of(spec, timing), covers=covers)
 
 
-def inherited_covers(upstreams: Sequence[Job]) -> Covers | None:
-    """Return the `covers` that a follower of these jobs has unless it states another."""
-    ranked = _ranked(upstreams)
-    rarest = (job for job in ranked if _rank(job)[0] == _rank(ranked[0])[0])
-    return next((job.spec.covers for job in rarest if job.spec.covers), None)
-
-
 def with_timing_of(spec: JobSpec, source: JobSpec) -> JobSpec:
     """Return a spec with the fire times of another."""
     values: dict[str, Any] = {name: getattr(source, name) for name in _COPIED}
@@ -73,6 +73,12 @@ def with_timing_of(spec: JobSpec, source: JobSpec) -> JobSpec:
 
 def _ranked(upstreams: Sequence[Job]) -> list[Job]:
     return sorted((job for job in upstreams if can_be_followed(job.spec)), key=_rank)
+
+
+def _rarest_covers(ranked: Sequence[Job]) -> Covers | None:
+    """Return the first `covers` among the jobs that fire least often."""
+    rarest = (job for job in ranked if _rank(job)[0] == _rank(ranked[0])[0])
+    return next((job.spec.covers for job in rarest if job.spec.covers), None)
 
 
 def _rank(job: Job) -> tuple[int, int]:

@@ -263,6 +263,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         keep_log: whether a command with `output: 0` has a log nevertheless.
         covers: the period that a run works on, relative to its fire time.
         follows_upstream: whether the fire times are a copy of an upstream job's; see `following`.
+        inherits_covers: whether a follower's `covers` is such a copy too.
         latest_only: whether a repair runs only the job's latest fire time.
         compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
@@ -315,6 +316,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     keep_log: bool = False
     covers: Covers | None = None
     follows_upstream: bool = False
+    inherits_covers: bool = False
     latest_only: bool = False
     compatibility: tuple[Behavior, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()

@@ -74,6 +74,8 @@ def expanded_patch(patch: Mapping[str, Any]) -> dict[str, Any]:
         implied["repeatable"] = None
     if patch.get("schedule"):
         implied["follows_upstream"] = None
+    if "covers" in patch:
+        implied["inherits_covers"] = None
     if patch.get("covers") or ("schedule" in patch and not patch["schedule"]):
         implied |= PERIOD_DEFAULTS
     return implied | with_full_target(patch)

@@ -454,3 +454,16 @@ async def test_each_team_sees_its_part_of_a_repair_and_learns_that_another_remai
         seen = await teams.ok(team, path, method="GET")
         assert ([item["job"] for item in seen["items"]], seen["note"]) == ([f"{team}/backup"], "")
         assert (await teams.call(team, path, method="DELETE")).status_code == 403
+
+
+async def test_an_edit_cannot_take_days_from_a_follower_of_another_team(teams):
+    daily = JOB | {"schedule": "@daily", "covers": "previous-day", "enabled": True}
+    await teams.ok("a", "jobs", daily | {"name": "extract", "namespace": "a"})
+    follower = {"name": "report", "namespace": "b", "url": CHANNEL, "dependencies": ["a/extract"]}
+    await teams.ok("ab", "jobs", follower)
+    await teams.ok("a", "jobs/a/extract", {"schedule": "0 5 * * *"}, "PATCH")
+    for schedule in ("@weekly", "@manually"):
+        refused = await teams.call("a", "jobs/a/extract", {"schedule": schedule}, "PATCH")
+        assert "would get no run for" in refused.text
+        assert "report" not in refused.text
+    await teams.ok("ab", "jobs/a/extract", {"schedule": "@weekly"}, "PATCH")

@@ -29,7 +29,7 @@ async def test_a_chain_in_one_file_runs_in_order_and_applies_again_unchanged(pip
     listed = (await pipeline.call("jobs?compact=true"))["jobs"]
     assert len({job["next_run"] for job in listed}) == 1
     compact = {job["name"]: job["compact"] for job in listed}
-    assert compact["load"].keys() == {"name", "url", "covers", "dependencies"}
+    assert compact["load"].keys() == {"name", "url", "dependencies"}
     assert await apply(pipeline, [*compact.values()]) == ["unchanged"] * 3
     read_back = await pipeline.call("jobs/default/load")
     assert (await pipeline.call("jobs/default/load", read_back, method="PUT"))["version"] == 1
@@ -96,3 +96,35 @@ async def test_a_patch_gives_a_follower_its_own_schedule_or_takes_it_away(pipeli
 async def test_a_follower_without_fire_times_is_refused(pipeline, documents, expected):
     assert expected in str(await pipeline.call("jobs/apply", {"jobs": documents}, status=400))
     assert not pipeline.view.jobs()
+
+
+@pytest.mark.parametrize("saved_again", ["never", "as read", "patched"])
+async def test_only_inherited_covers_change_with_the_upstream(pipeline, saved_again):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    await pipeline.add_periods("states", dependencies=["extract"], covers="previous-day")
+    await pipeline.add_periods("inherits", dependencies=["extract"])
+    for name in ("states", "inherits"):
+        if saved_again == "as read":
+            path = f"jobs/default/{name}"
+            await pipeline.call(path, await pipeline.call(path), method="PUT")
+        elif saved_again == "patched":
+            await pipeline.edit(name, description="new")
+    await pipeline.edit("extract", covers="day")
+    covers = {job.name: job.spec.covers for job in pipeline.view.jobs()}
+    assert covers == {"extract": "day", "states": "previous-day", "inherits": "day"}
+
+
+async def test_a_follower_can_state_its_covers_later_and_give_them_up_again(pipeline):
+    await pipeline.add_followers()
+    await pipeline.edit("report", covers="previous-day")
+    await pipeline.edit("extract", covers="day")
+    assert (await pipeline.call("jobs/default/report"))["covers"] == "previous-day"
+    await pipeline.edit("report", covers=None)
+    assert (await pipeline.call("jobs/default/report"))["covers"] == "day"
+
+
+async def test_an_edit_names_the_followers_that_lose_days(pipeline):
+    await pipeline.add_followers()
+    assert "gets no run" not in await pipeline.edit("extract", schedule="0 23 * * *")
+    warnings = await pipeline.edit("extract", schedule="0 2 * * 1-5")
+    assert "report: it has the fire times of its upstream, and so gets no run for" in warnings

@@ -231,3 +231,33 @@ async def test_a_waiting_run_survives_an_outage_beyond_its_timeout(pipeline):
     pipeline.run_until("11 02:00")
     pipeline.down_until("12 09:00")
     assert pipeline.done == days(10, 11, jobs=("feed", "use"))
+
+
+@pytest.mark.parametrize(("schedule", "ran"), [("0 2 * * MON", [14]), ("@manually", [])])
+async def test_the_days_that_another_schedule_left_out_can_be_repaired(pipeline, schedule, ran):
+    await pipeline.add_followers()
+    pipeline.run_until("12 09:00")
+    assert "some periods without a run" in await pipeline.edit("extract", schedule=schedule)
+    pipeline.run_until("17 09:00")
+    await pipeline.edit("extract", schedule="0 6 * * *")
+    pipeline.run_until("18 09:00")
+    assert pipeline.done == days(10, 11, *ran, 17)
+    await pipeline.run_date("extract", 12, downstream=True)
+    assert pipeline.done == days(12)
+    await pipeline.repair("extract", since="2027-03-10", which="incomplete", downstream=True)
+    assert pipeline.done == days(*(day for day in (13, 14, 15, 16) if day not in ran))
+
+
+async def test_a_range_that_begins_between_a_former_and_a_new_time_repeats_no_day(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    pipeline.run_until("13 09:00")
+    await pipeline.edit("extract", schedule="0 6 * * *")
+    await pipeline.repair("extract", since="2027-03-12T04:00:00Z", which="incomplete")
+    assert pipeline.done == []
+
+
+async def test_saving_warns_if_the_upstream_of_a_day_runs_less_often(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    await pipeline.add_periods("load", "0 3 * * *", covers="previous-day", dependencies=["extract"])
+    warnings = await pipeline.edit("extract", schedule="0 2 * * MON", covers="previous-week")
+    assert "extract runs less often, so this job uses its latest run" in warnings
