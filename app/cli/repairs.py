@@ -55,10 +55,19 @@ def run_repair(
             data = follow_repair(client, data["id"], output, wait_s)
         data["left_out"] = left_out
         show(data, output, [summary(data)])
-    is_incomplete = any(work["code"] != "open" for work in left_out)
-    is_overdue = wait_s and data["state"] == "running"
-    if not dry_run and (is_incomplete or is_overdue or data["state"] in ("failed", "cancelled")):
+    if not dry_run and _is_undone(data, request, has_waited=bool(wait_s)):
         raise typer.Exit(1)
+
+
+def _is_undone(data: types.RepairDetail, request: types.RepairRequest, *, has_waited: bool) -> bool:
+    """Return whether some of what a request asked for has not happened."""
+    if data["state"] in ("failed", "cancelled") or (has_waited and data["state"] == "running"):
+        return True
+    if request.get("mark_wrong"):
+        return bool(data["left_out"]) or not data["items"]
+    # Another run is doing open work, but a caller who waits for one date needs its result.
+    needs_result = has_waited and request.get("needs_work", False)
+    return any(needs_result or work["code"] != "open" for work in data["left_out"])
 
 
 def _question(request: types.RepairRequest) -> str:
@@ -69,7 +78,9 @@ def _question(request: types.RepairRequest) -> str:
 
 def _plan_lines(plan: types.RepairDetail, request: types.RepairRequest) -> list[str]:
     items, left_out = plan["items"], plan["left_out"]
-    nothing = "Nothing has succeeded" if request.get("mark_wrong") else "Nothing is outstanding"
+    nothing = (
+        "No success is left to mark" if request.get("mark_wrong") else "Nothing is outstanding"
+    )
     lines = ["Nothing can be started." if left_out else f"{nothing} in this period."]
     if items:
         jobs = counted(len(plan["jobs"]), "job")

@@ -18,6 +18,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state
 from app.console.widgets.live import showing_errors
 from app.console.widgets.time_range import TimeRange
+from engine.core.english import abridged_list
 from engine.core.ids import new_request_id
 from pages.work.columns import work_table
 from pages.work.repair import MARKS, RepairDraft, repair_form
@@ -60,6 +61,10 @@ def work_grid(console: Console, jobs: JobFilter, period: TimeRange, *, unfinishe
         through=None if period.is_rolling else str(last),
         unfinished=unfinished,
     )
+    if unchecked := abridged_list(grid.get("unchecked_jobs", []), 5):
+        st.warning(
+            plain(f"To see what is out of date in {unchecked}, choose a shorter time range.")
+        )
     if not grid["jobs"]:
         title = "No job has unfinished work" if unfinished else "No jobs to show"
         empty_state(title, "Each job that matches the filters has a row of days here.", key="work")

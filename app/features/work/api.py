@@ -69,7 +69,8 @@ async def list_work(
         outstanding=outstanding,
         most=limit + 1,
     )
-    stale = await run_in_threadpool(visible_out_of_date, request, periods)
+    findings = await run_in_threadpool(visible_out_of_date, request, periods)
+    stale = findings.work
     works = {work.key: work for work in (*finished, *(each.work for each in stale.values()))}
     for work in map(_open, open_runs):
         start_us, end_us = periods.get(work.job_id, (0, 0))
@@ -78,7 +79,9 @@ async def list_work(
             works[work.key] = work
     newest = sorted(works.values(), key=lambda work: -work.fire_us)[:limit]
     listed = [_document(services.view, work, stale) for work in newest]
-    return fetched(request, {"work": listed, "more": max(len(works), len(finished)) > limit})
+    has_more = max(len(works), len(finished)) > limit
+    unchecked = findings.unchecked_names
+    return fetched(request, {"work": listed, "more": has_more, "unchecked_jobs": unchecked})
 
 
 @router.get("/executions/{execution_id}/work", responses=errors(404))
@@ -101,7 +104,7 @@ async def read_execution_work(request: Request, execution_id: str) -> Reply[sche
     )
     if decided is None:
         raise not_found("work of run", execution_id, "for a step, ask about its workflow's run")
-    stale = await run_in_threadpool(
+    stale, _ = await run_in_threadpool(
         visible_out_of_date, request, {job_id: (decided.fire_us, decided.fire_us + 1)}
     )
     return fetched(request, _document(services.view, decided, stale))

@@ -13,6 +13,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, show
 from app.cli.repairs import follow_repair, run_repair, summary, work_table
 from app.cli.session import connected
+from engine.core.english import abridged_list
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -169,6 +170,8 @@ def outstanding(
         limit=listing.page_size,
     )
     listing.show(page, "work", _outstanding_table)
+    if unchecked := abridged_list(page.get("unchecked_jobs", []), 5):
+        typer.echo(f"To see what is out of date in {unchecked}, choose a shorter period.", err=True)
 
 
 def _outstanding_table(works: Sequence[Mapping[str, Any]]) -> list[str]:

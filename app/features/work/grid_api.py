@@ -75,6 +75,8 @@ class WorkGrid(ResponseModel):
     """Each distinct cell, once."""
     total: int
     """The number of matching jobs, including those beyond `limit`."""
+    unchecked_jobs: list[str]
+    """Jobs whose chain has too much work in this period to find what is out of date."""
 
 
 @router.get("/work/grid", responses=errors(400))
@@ -109,15 +111,15 @@ async def read_work_grid(
         last = through or _today(jobs, services.clock.now_us())
         dates = [last - timedelta(ago) for ago in reversed(range(days))]
         counter = DayCounter(services.view, services.history, jobs, dates)
-        stale = visible_out_of_date(request, counter.periods)
+        findings = visible_out_of_date(request, counter.periods)
         flagged = {
             key: Unfinished(work.job_id, work.fire_us, "out_of_date", work.original_us)
-            for key, (work, _) in stale.items()
+            for key, (work, _) in findings.work.items()
         }
         rows = counter.count(flagged | open_work) if jobs else {}
         if unfinished:
             chains = [chain for chain in chains if any(_is_unfinished(rows[j.id]) for j in chain)]
-        return _document(chains, dates, rows, limit)
+        return _document(chains, dates, rows, limit, findings.unchecked_names)
 
     return fetched(request, await run_in_threadpool(build))
 
@@ -165,7 +167,11 @@ def _is_unfinished(row: list[Counts]) -> bool:
 
 
 def _document(
-    chains: list[list[Job]], dates: list[date], rows: Mapping[JobId, list[Counts]], limit: int
+    chains: list[list[Job]],
+    dates: list[date],
+    rows: Mapping[JobId, list[Counts]],
+    limit: int,
+    unchecked: list[str],
 ) -> WorkGrid:
     jobs = [(number, job) for number, chain in enumerate(chains) for job in chain]
     indexes = defaultdict[Counts, int](count().__next__)
@@ -187,7 +193,13 @@ def _document(
             }
         )
     cells = [*map(_cell, indexes)]
-    return {"days": [*map(str, dates)], "jobs": listed, "cells": cells, "total": len(jobs)}
+    return {
+        "days": [*map(str, dates)],
+        "jobs": listed,
+        "cells": cells,
+        "total": len(jobs),
+        "unchecked_jobs": unchecked,
+    }
 
 
 def _cell(counts: Counts) -> WorkCell:

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-import structlog
 from msgspec import structs
 from starlette.requests import Request
 
@@ -18,9 +17,8 @@ from app.api.deps import actor_of, node_services
 from app.features.work.candidates import Candidate, all_candidates, is_latest
 from app.features.work.past_work import PastWork
 from app.features.work.selection import chains_of, with_downstream
-from app.writes.policies import add_warning
 from engine.core.clock import DAY_US
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
 from engine.guard.caller import access_of
 from engine.guard.need import needs_on_job
@@ -34,8 +32,6 @@ from engine.model.runs.work import WorkRecord
 from engine.state.view import View
 from engine.timing.schedule import Span
 
-log = structlog.get_logger(__name__)
-
 UPSTREAM_AGE_US: Final = 64 * DAY_US
 """How much older than some work its upstream work can be: a monthly run may be a month late."""
 
@@ -47,27 +43,45 @@ class OutOfDate(NamedTuple):
     reason: str
 
 
-def visible_out_of_date(request: Request, periods: Mapping[JobId, Span]) -> dict[str, OutOfDate]:
+class Findings(NamedTuple):
+    """The out-of-date work by its key, and the jobs whose chain has too much work to check."""
+
+    work: dict[str, OutOfDate]
+    unchecked: list[Job]
+
+    @property
+    def unchecked_names(self) -> list[str]:
+        """The unchecked jobs as `namespace/name`."""
+        return [f"{job.namespace}/{job.name}" for job in self.unchecked]
+
+
+def visible_out_of_date(request: Request, periods: Mapping[JobId, Span]) -> Findings:
     """Return the out-of-date work of those jobs whose runs a request's caller may read."""
     node, access = node_services(request), access_of(actor_of(request))
-    found = find_out_of_date(node.view, node.history, periods, node.clock.now_us())
-    jobs = filter(None, map(node.view.job, {each.work.job_id for each in found.values()}))
+    found, unchecked = find_out_of_date(node.view, node.history, periods, node.clock.now_us())
+    jobs = [*filter(None, map(node.view.job, {each.work.job_id for each in found.values()}))]
     readable = {
-        job.id for job in jobs if all(map(access.permits, needs_on_job("execution:read", job)))
+        job.id
+        for job in jobs + unchecked
+        if all(map(access.permits, needs_on_job("execution:read", job)))
     }
-    return {key: each for key, each in found.items() if each.work.job_id in readable}
+    return Findings(
+        {key: each for key, each in found.items() if each.work.job_id in readable},
+        [job for job in unchecked if job.id in readable],
+    )
 
 
 def find_out_of_date(
     view: View, history: Readable, periods: Mapping[JobId, Span], now_us: Instant
-) -> dict[str, OutOfDate]:
-    """Return by its key the out-of-date work in each job's period. `view` must not be scoped."""
+) -> Findings:
+    """Return the out-of-date work in each job's period. `view` must not be scoped."""
     if not periods:
-        return {}
+        return Findings({}, [])
     jobs = _with_upstream(view, [*filter(None, map(view.job, periods))])
     replaced = _replaced_times(view, history, jobs, min(start for start, _ in periods.values()))
     affected = with_downstream(view, [jobs[key] for key in replaced], lambda job: job.id in jobs)
     found: dict[str, OutOfDate] = {}
+    unchecked: list[Job] = []
     for chain in chains_of(affected):
         try:
             past = PastWork(
@@ -79,8 +93,8 @@ def find_out_of_date(
                 now_us=now_us,
                 is_complete=False,
             )
-        except InvalidDocument as error:
-            _warn_about_size(chain[0], error.problems[0])
+        except InvalidDocument:  # the chain has too much work
+            unchecked += [job for job in chain if job.id in periods]
             continue
         candidates = [
             each
@@ -88,13 +102,8 @@ def find_out_of_date(
             if not each.job.spec.latest_only or is_latest(view, each.job, each.work, now_us)
         ]
         found |= _judge(history, [*_with_manual_results(candidates)])
-    return {key: each for key, each in found.items() if _is_in(each.work, periods)}
-
-
-def _warn_about_size(job: Job, problem: Problem) -> None:
-    message = f"a chain was not checked for out-of-date work: {problem.reason}; {problem.hint}"
-    add_warning("job", (job.namespace, job.name), "since", message)
-    log.warning("chain not checked for out-of-date work", job=job.id, error=problem.reason)
+    in_periods = {key: each for key, each in found.items() if _is_in(each.work, periods)}
+    return Findings(in_periods, unchecked)
 
 
 def _is_in(work: WorkRecord, periods: Mapping[JobId, Span]) -> bool:
@@ -130,17 +139,7 @@ def _replaced_times(
         "wrong": Reason.MARKED_WRONG.value,
     }
     rows = fetch_all(history, sql("replaced_results"), parameters)
-    return {
-        key: (_start_of_fire_times(jobs[key], first_us), last_us + 1)
-        for key, first_us, last_us in rows
-        if key in jobs
-    }
-
-
-def _start_of_fire_times(job: Job, at_us: Instant) -> Instant:
-    """Return the earliest time with the same period as a run, which may be a manual one."""
-    period = job.dates.period_of(at_us)
-    return min(at_us, job.dates.first_time_from(period.start_us)) if period else at_us
+    return {key: (first_us, last_us + 1) for key, first_us, last_us in rows if key in jobs}
 
 
 def _with_manual_results(candidates: Sequence[Candidate]) -> Iterator[Candidate]:
@@ -153,7 +152,7 @@ def _with_manual_results(candidates: Sequence[Candidate]) -> Iterator[Candidate]
     }
 
     def latest(work: WorkRecord) -> WorkRecord:
-        if work.job_id not in jobs or work.reason_code is Reason.MARKED_WRONG:
+        if work.job_id not in jobs or work.is_wrong:
             return work
         position = jobs[work.job_id].dates.position_of(work.fire_us, work.original_us)
         manual = by_hand.get((work.job_id, position))
@@ -183,13 +182,13 @@ def _judge(history: Readable, candidates: Sequence[Candidate]) -> dict[str, OutO
 
 def _reason(candidate: Candidate, started_us: Instant, found: Mapping[str, OutOfDate]) -> str:
     job, work, required = candidate
-    if work.reason_code is Reason.MARKED_WRONG:
+    if work.is_wrong:
         return work.reason
     is_accepted = work.reason_code is Reason.MARKED_DONE
     for name, other in _repeats(candidate):
         if other.decided_index > work.decided_index or other.decided_us > started_us:
-            is_wrong = other.reason_code is Reason.MARKED_WRONG
-            return f"{_shown(job, name)} {'was marked as wrong' if is_wrong else 'has run again'}"
+            event = "was marked as wrong" if other.is_wrong else "has run again"
+            return f"{_shown(job, name)} {event}"
     for name, works in () if is_accepted else required.items():
         if any(other.key in found for other in works):
             return f"{_shown(job, name)} is out of date"

@@ -68,8 +68,10 @@ class RepairPlan:
     left_out: list[LeftOut] = field(default_factory=list)
     undated: set[str] = field(default_factory=set)
     """The work of earlier days whose job shows no sign of using its date."""
-    overwritten: tuple[Job, WorkRecord] | None = None
-    """The first upstream work that is reused, although its job has run again since."""
+    overwritten: dict[JobId, tuple[Job, WorkRecord]] = field(default_factory=dict)
+    """For each upstream job, the first work that is reused although the job has run again since."""
+    unchecked: list[Job] = field(default_factory=list)
+    """The selected jobs whose chain has too much work to check for out-of-date results."""
 
     @property
     def digest(self) -> str:
@@ -127,7 +129,10 @@ class RepairPlanner:
             is_complete=request.which != "outstanding" or request.mark_wrong,
         )
         self._selected_jobs = selection.spans.keys() if request.selection else ()
-        self._out_of_date = find_out_of_date(self._view, self._history, past.periods, self._now_us)
+        self._out_of_date, unchecked = find_out_of_date(
+            self._view, self._history, past.periods, self._now_us
+        )
+        plan.unchecked = [job for job in unchecked if job.id in selection.spans]
         selection = selection._replace(out_of_date=self._out_of_date.keys())
         selected = [*find_candidates(self._view, past, jobs, selection, request)]
         if len(selected) > limits.REPAIR_WORK.maximum:
@@ -144,7 +149,8 @@ class RepairPlanner:
         for candidate in selected:
             self._add(past, candidate)
         self._add_outputs(past, selected)
-        plan.overwritten = next(self._overwritten_results(selected), None)
+        for upstream, work in self._overwritten_results(selected):
+            plan.overwritten.setdefault(upstream.id, (upstream, work))
         is_mark = request.mark_done or request.mark_wrong
         ordered = in_order(
             self._view,

@@ -75,8 +75,12 @@ async def start_repair(
         return answer(repair_document(services.view, earlier), 202)
     now_us = _planning_time(services, body)
     plan = await run_in_threadpool(_plan, services, node_services(request), body, actor, now_us)
-    if dry_run and plan.overwritten:
-        _warn_about_shared_table(*plan.overwritten)
+    for job in plan.unchecked:
+        message = f"{job.name} has too much work to find what is out of date; shorten the period"
+        add_warning("job", (job.namespace, job.name), "since", message)
+    if dry_run:
+        for upstream, reused in plan.overwritten.values():
+            _warn_about_shared_table(upstream, reused)
     token = f"{now_us}-{plan.digest}"
     if body.plan not in ("", token):
         reason = "the work has changed since the preview, so nothing was started"

@@ -52,6 +52,8 @@ class WorkList(ResponseModel):
 
     work: list[Work]
     more: bool
+    unchecked_jobs: list[str]
+    """Jobs whose chain has too much work in this period to find what is out of date."""
 
 
 class WorkSelection(ApiModel):

@@ -3154,6 +3154,8 @@ class EditedJob(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -4677,6 +4679,8 @@ class Job(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -4870,6 +4874,8 @@ class JobDocument(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -5006,6 +5012,7 @@ class JobDocumentPatch(TypedDict):
         Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
     ]
     follows_upstream: NotRequired[bool | None]
+    inherits_covers: NotRequired[bool | None]
     latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]
@@ -5105,6 +5112,8 @@ class JobOptions(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -5715,6 +5724,8 @@ class ListedJob(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -12272,6 +12283,8 @@ class WorkGrid(TypedDict):
     """Each distinct cell, once."""
     total: int
     """The number of matching jobs, including those beyond `limit`."""
+    unchecked_jobs: list[str]
+    """Jobs whose chain has too much work in this period to find what is out of date."""
 
 
 class WorkList(TypedDict):
@@ -12279,6 +12292,8 @@ class WorkList(TypedDict):
 
     work: list[Work]
     more: bool
+    unchecked_jobs: list[str]
+    """Jobs whose chain has too much work in this period to find what is out of date."""
 
 
 class WorkRow(TypedDict):
@@ -12395,6 +12410,8 @@ class Workflow(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -12585,6 +12602,8 @@ class WorkflowDocument(TypedDict):
     """
     follows_upstream: NotRequired[bool]
     """Set on a job without a schedule of its own. `schedule` then shows that of its upstream."""
+    inherits_covers: NotRequired[bool]
+    """Set on a job without a schedule if `covers` only shows that of its upstream."""
     latest_only: NotRequired[bool]
     """Whether a repair runs only the job's latest fire time, and marks earlier ones as done."""
     timezone: NotRequired[str]
@@ -12739,6 +12758,7 @@ class WorkflowDocumentPatch(TypedDict):
         Literal["day", "previous-hour", "previous-day", "previous-week", "previous-month"] | None
     ]
     follows_upstream: NotRequired[bool | None]
+    inherits_covers: NotRequired[bool | None]
     latest_only: NotRequired[bool | None]
     timezone: NotRequired[str | None]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"] | None]

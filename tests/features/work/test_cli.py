@@ -49,11 +49,13 @@ def test_one_date_is_run_and_then_marked_as_wrong(run, served_door):
     store.apply(AdvanceRepair(epoch=store.view.epoch, id=repair.id))
     (execution,) = store.view.open_executions()
     assert rfc3339(execution.scheduled_us) == "2024-03-01T00:00:00Z"
+    assert run("job", "run", "a", "--date", "2024-02-01", "--wait", "1s").exit_code == 1
     served_door.begin(execution.id)
     served_door.finish(execution.id, AttemptOutcome.SUCCESS)
 
     assert "needs --date" in run("repair", "a", "--mark-wrong", "--note", "empty").output
     options = ("--mark-wrong", "--note", "empty", "--yes", "--no-wait")
+    assert run("repair", "a", "--date", "2024-01-01", *options).exit_code == 1
     assert run("repair", "a", "--date", "2024-02-01", *options).exit_code == 0
     store.apply(AdvanceRepair(epoch=store.view.epoch, id=store.view.repairs()[-1].id))
     assert "out of date" in run("run", "outstanding", "--since", "2024-02-01").output

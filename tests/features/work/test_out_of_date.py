@@ -2,6 +2,7 @@
 
 import pytest
 
+from engine.core import limits
 from tests.kit.pipeline import days
 
 
@@ -107,3 +108,24 @@ async def test_it_keeps_its_success_if_the_repair_of_its_upstream_fails(pipeline
     await pipeline.call("jobs/default/load/backfill", {"from": "2027-03-11T00:00:00Z"})
     await pipeline.repair("extract", downstream=True)
     assert await pipeline.outstanding() == ["extract/11", "report/11"]
+
+
+@pytest.mark.parametrize("waits", [False, True])
+async def test_a_dependent_does_not_start_on_a_day_that_is_marked_as_wrong(pipeline, waits):
+    await pipeline.add_chain(wait_for_repair=waits)
+    pipeline.run_until("11 02:30")
+    selection = [{"job": "extract", "at": "2027-03-11"}]
+    await pipeline.repair(selection=selection, mark_wrong=True, note="no rows")
+    pipeline.run_until("11 09:00")
+    assert pipeline.done == []
+    listed = (await pipeline.call("work?job=load"))["work"]
+    assert "was marked as wrong" in listed[0]["reason"]
+    await pipeline.repair("extract", downstream=True)
+    assert (pipeline.done, await pipeline.outstanding()) == (days(11), [])
+
+
+async def test_lists_name_a_chain_that_is_too_large_to_check(pipeline, chain, monkeypatch):
+    await rerun(pipeline, "extract", "12")
+    monkeypatch.setattr(limits, "REPAIR_HISTORY", limits.REPAIR_HISTORY._replace(maximum=2))
+    for path in ("work?outstanding=true&job=load", "work/grid"):
+        assert "default/load" in (await pipeline.call(path))["unchecked_jobs"]
