@@ -63,9 +63,10 @@ def for_caller(view: View, command: Command, actor: str, rejection: Rejected) ->
     elif isinstance(command, DeleteJob | UpdateJob):
         targets = [view.job(command.id)]
         deleted_with = command.deleted_with if isinstance(command, DeleteJob) else ()
+    updated = command.kept_dependents if isinstance(command, UpdateJob) else ()
     existing = [target for target in targets if target is not None]
     for target in existing:
-        if reworded := view.why_in_use(target, partial(is_visible, actor), deleted_with):
+        if reworded := view.why_in_use(target, partial(is_visible, actor), deleted_with, updated):
             return reworded
     # The reference is gone by now, so it is unknown whether the caller could see it.
     return used_by_hidden(existing[0]) if existing else rejection

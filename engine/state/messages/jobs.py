@@ -149,6 +149,12 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     secret_holders: tuple[SecretHolder, ...] | None = None
     derived: tuple[UpdateJob, ...] = ()
 
+    @property
+    def kept_dependents(self) -> tuple[JobId, ...]:
+        """The jobs that the edit also changes, and that then depend on the edited job's name."""
+        name = f"{self.spec.namespace}/{self.spec.name}"
+        return tuple(edit.id for edit in self.derived if name in edit.spec.depends_on)
+
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
         level = _level_of_write(self, is_shared=bool(self.generation))

@@ -31,12 +31,6 @@ def sort_by_dependencies(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJo
     return refusal or (_reject_cycle(circle) if circle else [named[name] for name in order])
 
 
-def renamed_dependents(command: UpdateJob) -> tuple[JobId, ...]:
-    """Return the jobs that an edit also changes, and that then depend on the edited job's name."""
-    name = full_name(command.spec.namespace, command.spec.name)
-    return tuple(edit.id for edit in command.derived if name in edit.spec.depends_on)
-
-
 def reject_broken_dependencies(
     state: State, job: Job, command: UpdateJob, context: Context
 ) -> Rejected | None:
@@ -44,7 +38,7 @@ def reject_broken_dependencies(
     spec = command.spec
     name = full_name(spec.namespace, spec.name)
     if name != full_name(job.namespace, job.name) and (
-        refusal := reject_if_referenced(state, job, context, updated=renamed_dependents(command))
+        refusal := reject_if_referenced(state, job, context, updated=command.kept_dependents)
     ):
         return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:

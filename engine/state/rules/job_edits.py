@@ -20,7 +20,6 @@ from engine.state.released.stored_jobs import with_mark_after_edit
 from engine.state.rules.calendars import record_missed
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
-    renamed_dependents,
 )
 from engine.state.rules.dependency_tracking import (
     follow,
@@ -223,7 +222,7 @@ def _save_version(
         comment=command.comment,
         former=former,
         before=job,
-        kept_dependents=renamed_dependents(command),
+        kept_dependents=command.kept_dependents,
     )
     cause = "calendar" if job.spec.timing == changed.spec.timing else "schedule"
     yield from record_missed(state, changed, command.handover, cause)

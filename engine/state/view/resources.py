@@ -120,10 +120,12 @@ class ResourceView(ScheduleView, InsightView):
         target: Job | Resource,
         is_visible: Callable[[Job | Resource], bool],
         deleted_with: Collection[str] = (),
+        updated: Collection[str] = (),
     ) -> Rejected | None:
         """Return why a job or resource cannot be deleted, naming only visible referrers."""
         with self._lock:
-            return reject_in_use(self._state, target, rules_at(LEVEL), deleted_with, is_visible)
+            rules = rules_at(LEVEL)
+            return reject_in_use(self._state, target, rules, deleted_with, is_visible, updated)
 
     def deleted_approvers(self, workflow: Job) -> tuple[str, ...]:
         """Return the keys of a workflow's approvers that were deleted since they were added."""

@@ -467,3 +467,11 @@ async def test_an_edit_cannot_take_days_from_a_follower_of_another_team(teams):
         assert "would get no run for" in refused.text
         assert "report" not in refused.text
     await teams.ok("ab", "jobs/a/extract", {"schedule": "@weekly"}, "PATCH")
+
+
+async def test_a_blocked_rename_does_not_blame_a_dependent_that_would_follow_it(teams):
+    for team in "ab":
+        dependent = JOB | {"name": "report", "namespace": team, "dependencies": ["a/backup"]}
+        await teams.ok("ab", "jobs", dependent)
+    refused = await teams.call("a", "jobs/a/backup", {"name": "dump"}, "PATCH")
+    assert "jobs or resources that you may not see" in refused.text
