@@ -62,9 +62,7 @@ def work_grid(console: Console, jobs: JobFilter, period: TimeRange, *, unfinishe
         unfinished=unfinished,
     )
     if unchecked := abridged_list(grid.get("unchecked_jobs", []), 5):
-        st.warning(
-            plain(f"To see what is out of date in {unchecked}, choose a shorter time range.")
-        )
+        st.warning(f"Too much work to check what is out of date: {plain(unchecked)}")
     if not grid["jobs"]:
         title = "No job has unfinished work" if unfinished else "No jobs to show"
         empty_state(title, "Each job that matches the filters has a row of days here.", key="work")

@@ -179,7 +179,7 @@ def _exclusion_field(
 def _needless_repeats(request: types.RepairRequest, plan: types.RepairDetail) -> int:
     """Count the successful work that runs again on request, and not because it is out of date."""
     repeats = [item for item in plan["items"] if item["action"] == "run_again"]
-    current = [item for item in repeats if not item["reason"].startswith("out of date")]
+    current = [item for item in repeats if not item["is_out_of_date"]]
     return len(current) if request["which"] == "all" else 0
 
 

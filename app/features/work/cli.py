@@ -171,7 +171,7 @@ def outstanding(
     )
     listing.show(page, "work", _outstanding_table)
     if unchecked := abridged_list(page.get("unchecked_jobs", []), 5):
-        typer.echo(f"To see what is out of date in {unchecked}, choose a shorter period.", err=True)
+        typer.echo(f"Too much work to check what is out of date: {unchecked}", err=True)
 
 
 def _outstanding_table(works: Sequence[Mapping[str, Any]]) -> list[str]:

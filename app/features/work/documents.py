@@ -86,6 +86,7 @@ def repair_document(view: View, repair: Repair) -> schemas.RepairDetail:
             "reason": item.reason,
             "inputs": {},
             "may_ignore_date": False,
+            "is_out_of_date": False,
         }
         for item in repair.items.values()
     ]

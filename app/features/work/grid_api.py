@@ -76,7 +76,7 @@ class WorkGrid(ResponseModel):
     total: int
     """The number of matching jobs, including those beyond `limit`."""
     unchecked_jobs: list[str]
-    """Jobs whose chain has too much work in this period to find what is out of date."""
+    """Jobs whose chain has too much work between its repeats to find what is out of date."""
 
 
 @router.get("/work/grid", responses=errors(400))

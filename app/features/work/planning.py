@@ -70,6 +70,7 @@ class RepairPlan:
     """The work of earlier days whose job shows no sign of using its date."""
     overwritten: dict[JobId, tuple[Job, WorkRecord]] = field(default_factory=dict)
     """For each upstream job, the first work that is reused although the job has run again since."""
+    out_of_date: dict[str, OutOfDate] = field(default_factory=dict)
     unchecked: list[Job] = field(default_factory=list)
     """The selected jobs whose chain has too much work to check for out-of-date results."""
 
@@ -106,7 +107,6 @@ class RepairPlanner:
         self._undone = set[str]()
         """The work that is left out, and that no open run does either."""
         self._done_by_hand: dict[str, WorkRecord] = {}
-        self._out_of_date: dict[str, OutOfDate] = {}
         self._selected_jobs: Collection[JobId] = ()
         self._uses_date: dict[JobId, bool] = {}
         self._now_us = now_us
@@ -129,11 +129,11 @@ class RepairPlanner:
             is_complete=request.which != "outstanding" or request.mark_wrong,
         )
         self._selected_jobs = selection.spans.keys() if request.selection else ()
-        self._out_of_date, unchecked = find_out_of_date(
+        plan.out_of_date, unchecked = find_out_of_date(
             self._view, self._history, past.periods, self._now_us
         )
         plan.unchecked = [job for job in unchecked if job.id in selection.spans]
-        selection = selection._replace(out_of_date=self._out_of_date.keys())
+        selection = selection._replace(out_of_date=plan.out_of_date.keys())
         selected = [*find_candidates(self._view, past, jobs, selection, request)]
         if len(selected) > limits.REPAIR_WORK.maximum:
             reason = f"more than {limits.REPAIR_WORK.amount} are selected"
@@ -226,7 +226,7 @@ class RepairPlanner:
             return Action.MARK_WRONG, ""
         if self._is_superseded(candidate):
             return Action.MARK_DONE, "only the job's latest day is worth repeating"
-        if stale := self._out_of_date.get(work.key):
+        if stale := self._plan.out_of_date.get(work.key):
             return Action.RUN_AGAIN, f"out of date: {stale.reason}"
         if work.outcome is Outcome.SUCCEEDED:
             is_reached = self._request.which != "all"
@@ -377,9 +377,9 @@ class RepairPlanner:
             return LeftOut(work, "blocked", f"{unmet}, and is not part of this repair")
         if not self._request.force and self._repeats_effect(job, work, action):
             return LeftOut(work, "needs_force", "it is at_most_once, and may have had its effect")
-        if work.key in self._out_of_date and self._request.which != "all":
+        if work.key in self._plan.out_of_date and self._request.which != "all":
             for name, works in candidate.required.items():  # it would stay out of date
-                stale = {other.key for other in works} & self._out_of_date.keys()
+                stale = {other.key for other in works} & self._plan.out_of_date.keys()
                 if stale - self._plan.items.keys() - self._repairs.keys():
                     return LeftOut(work, "blocked", f"it depends on {name}, which is out of date")
         if self._is_redone(work):  # otherwise it would run on the data that is to be redone

@@ -76,7 +76,7 @@ async def start_repair(
     now_us = _planning_time(services, body)
     plan = await run_in_threadpool(_plan, services, node_services(request), body, actor, now_us)
     for job in plan.unchecked:
-        message = f"{job.name} has too much work to find what is out of date; shorten the period"
+        message = f"{job.name} has too much work to find what is out of date; use --which all"
         add_warning("job", (job.namespace, job.name), "since", message)
     if dry_run:
         for upstream, reused in plan.overwritten.values():
@@ -107,6 +107,7 @@ async def start_repair(
         document = _find(services, repair_id(key))
     for item in document["items"]:
         item["may_ignore_date"] = item["work"] in plan.undated
+        item["is_out_of_date"] = item["work"] in plan.out_of_date
     document["plan"] = token
     document["left_out"] = [
         {

@@ -53,7 +53,7 @@ class WorkList(ResponseModel):
     work: list[Work]
     more: bool
     unchecked_jobs: list[str]
-    """Jobs whose chain has too much work in this period to find what is out of date."""
+    """Jobs whose chain has too much work between its repeats to find what is out of date."""
 
 
 class WorkSelection(ApiModel):
@@ -124,6 +124,8 @@ class RepairItem(WorkIdentity):
     """For the first 200 items of a preview, the inputs that the run will get."""
     may_ignore_date: bool
     """In a preview, set for an earlier day of a job that shows no sign of using its date."""
+    is_out_of_date: bool
+    """In a preview, set for a success that runs again because it is out of date."""
 
 
 class LeftOutWork(WorkIdentity):

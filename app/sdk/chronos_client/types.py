@@ -8461,6 +8461,8 @@ class RepairItem(TypedDict):
     """For the first 200 items of a preview, the inputs that the run will get."""
     may_ignore_date: bool
     """In a preview, set for an earlier day of a job that shows no sign of using its date."""
+    is_out_of_date: bool
+    """In a preview, set for a success that runs again because it is out of date."""
 
 
 class RepairList(TypedDict):
@@ -12284,7 +12286,7 @@ class WorkGrid(TypedDict):
     total: int
     """The number of matching jobs, including those beyond `limit`."""
     unchecked_jobs: list[str]
-    """Jobs whose chain has too much work in this period to find what is out of date."""
+    """Jobs whose chain has too much work between its repeats to find what is out of date."""
 
 
 class WorkList(TypedDict):
@@ -12293,7 +12295,7 @@ class WorkList(TypedDict):
     work: list[Work]
     more: bool
     unchecked_jobs: list[str]
-    """Jobs whose chain has too much work in this period to find what is out of date."""
+    """Jobs whose chain has too much work between its repeats to find what is out of date."""
 
 
 class WorkRow(TypedDict):

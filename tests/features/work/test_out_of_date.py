@@ -24,6 +24,10 @@ async def test_a_rerun_leaves_its_dependents_out_of_date(pipeline, chain):
     assert sorted(await pipeline.outstanding()) == ["load/12", "report/12"]
     rows = await pipeline.grid("days=2&through=2027-03-12")
     assert rows["report"] == [{"succeeded": 1}, {"out_of_date": 1}]
+    selection = [{"job": "extract", "at": "2027-03-12"}]
+    everything = {"selection": selection, "which": "all", "downstream": True}
+    preview = await pipeline.call("repairs?dry_run=true", everything)
+    assert [item["is_out_of_date"] for item in preview["items"]] == [False, True, True]
     repair = await pipeline.repair("extract", downstream=True)
     assert pipeline.done == ["load/12", "report/12"]
     assert repair["state"] == "succeeded"
