@@ -30,6 +30,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.model.runs.report import AttemptReport
 from engine.state.messages import Committed
 from engine.state.messages.executions import (
@@ -57,7 +58,7 @@ JOB_METRICS_MAX: Final = 20
 """The number of a job's reported metrics that get a series, in the order of their names."""
 _NO_VALUES: Final[Mapping[str, float]] = {}
 _US: Final = 1e6
-_SCHEDULE, _SUCCESS = Trigger.SCHEDULE, Status.SUCCESS
+_SCHEDULE, _SUCCESS, _MARKED_WRONG = Trigger.SCHEDULE, Status.SUCCESS, Reason.MARKED_WRONG
 
 
 class _Histogram:
@@ -191,6 +192,8 @@ class RunMetrics(Collector):
             self._counters_for(execution.job_id).late_us = late_us
 
     def _on_execution_ended(self, event: ExecutionEnded) -> None:
+        if event.reason_code is _MARKED_WRONG:  # not a run
+            return
         execution, runs = event.execution, self._counters_for(event.execution.job_id)
         status = event.status  # already a string
         runs.ended[status] = runs.ended.get(status, 0) + 1

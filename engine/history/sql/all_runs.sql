@@ -19,3 +19,4 @@ SELECT
     if(status IN ('skipped', 'cancelled') AND outcome = 'missed', coalesce(fires, 1), 0) AS missed,
     (is_success OR is_failure)::INTEGER + missed AS evaluated
 FROM executions
+WHERE reason_code IS DISTINCT FROM 'marked_wrong' -- such a record only flags the work of an earlier run
