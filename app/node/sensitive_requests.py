@@ -16,6 +16,8 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import Job
+from engine.model.runs.attempt_trace import with_replaced_error
+from engine.model.runs.cause import FALSE_CONDITION
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
@@ -85,6 +87,10 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     stored, found = output, list[str]()
     if is_success:
         stored, found = stored_output(view, workflow, step, output, run.part.item, texts)
+    elif result.error.startswith(FALSE_CONDITION) and paths_below(
+        view.sensitive_paths(workflow), "steps", step
+    ):
+        result = _without_condition_values(request, result)
     if graph.reads_named_outputs and view.rules().records_attempt_reports:
         named = masked_outputs(view, workflow, step, named)
         found += [text for value in named.values() for text in concealed_texts(*value)]
@@ -96,6 +102,13 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
     return structs.replace(result, output=stored if is_success else UNSET, response=response)
+
+
+def _without_condition_values(request: Request, result: AttemptResult) -> AttemptResult:
+    """Remove the values from the error of a false condition. Redaction misses short ones."""
+    error = FALSE_CONDITION + request.job.spec.success_condition
+    trace = with_replaced_error(result.trace, result.error, error)
+    return structs.replace(result, error=error, trace=trace)
 
 
 def _within_memory_budget(view: View, run: Execution, result: AttemptResult) -> AttemptResult:

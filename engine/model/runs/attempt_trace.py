@@ -113,6 +113,15 @@ def _opening(
     return b",".join(map(_encode, steps)).decode()
 
 
+def with_replaced_error(trace: str, old: str, new: str) -> str:
+    """Return an attempt's trace with another text for one of its errors."""
+    steps = [
+        ("error", step[1], {"error": new}) if step[2:] == [{"error": old}] else step
+        for step in msgspec.json.decode(trace)
+    ]
+    return msgspec.json.encode(steps).decode()
+
+
 def with_final_error(trace: str, error: str) -> str:
     """Return an attempt's trace with an error in place of its `complete` step."""
     steps = [
