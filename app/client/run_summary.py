@@ -73,3 +73,9 @@ def progress_words(progress: Mapping[str, Any]) -> str:
     """
     note = f": {progress['note']}" if progress["note"] else ""
     return f"{progress['done']:g} of {progress['total']:g} ({progress['share']:.0%}){note}"
+
+
+def date_words(run: Mapping[str, Any]) -> str | None:
+    """Return the date or range of dates that a listed run is for, or None without `covers`."""
+    days = filter(None, (run.get("date"), run.get("last_date")))
+    return " to ".join(dict.fromkeys(days)) or None

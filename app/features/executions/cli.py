@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
@@ -24,7 +24,13 @@ from app.cli.output import Output, OutputOption, duration_words, fields, rows, s
 from app.cli.session import connected, for_each
 from app.cli.times import TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
-from app.client.run_summary import answer_words, is_call, progress_words, runs_a_command
+from app.client.run_summary import (
+    answer_words,
+    date_words,
+    is_call,
+    progress_words,
+    runs_a_command,
+)
 from app.features.executions.replay_requests import replay_request
 
 if TYPE_CHECKING:
@@ -40,7 +46,7 @@ execution_app = typer.Typer(
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
-    *("scheduled_time", "took", "attempts", "node_id", "cause"),
+    *("scheduled_time", "for_date", "took", "attempts", "node_id", "cause"),
 )
 _SHOWN_SEPARATELY: Final = frozenset(
     {"attempts_detail", "response", "warnings", "metrics"}
@@ -75,13 +81,20 @@ def list_executions(
         until=until,
         limit=listing.page_size,
     )
-    listing.show(pages, "executions", lambda runs: rows([*map(_list_row, runs)], COLUMNS))
+    listing.show(pages, "executions", _list_table)
+
+
+def _list_table(runs: Sequence[Mapping[str, Any]]) -> list[str]:
+    has_dates = any("date" in run for run in runs)
+    columns = [name for name in COLUMNS if has_dates or name != "for_date"]
+    return rows([*map(_list_row, runs)], columns)
 
 
 def _list_row(run: Mapping[str, Any]) -> dict[str, Any]:
     warnings = run.get("warnings")
     cause = run.get("cause_line") or (warnings and f"warning: {warnings[0]}")
-    return {**run, "took": duration_words(run["duration"]), "cause": cause or None}
+    took = duration_words(run["duration"])
+    return {**run, "for_date": date_words(run), "took": took, "cause": cause or None}
 
 
 @app.command()

@@ -15,6 +15,7 @@ from app.api.deps import parse_choices
 from app.api.job_lookup import find_job_id
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import not_found
+from app.features.executions.dates import add_dates
 from app.features.executions.schemas import Execution as ExecutionShape
 from app.features.executions.schemas import (
     ExecutionDetail,
@@ -130,7 +131,10 @@ async def page_of_runs(
         sort=sort,
     )
 
-    def page(executions: list[ExecutionShape], finished: int, following: str | None) -> Executions:
+    async def page(
+        executions: list[ExecutionShape], finished: int, following: str | None
+    ) -> Executions:
+        await add_dates(services, executions)
         total, end = total_open + finished, offset + limit
         if sort:
             following = encode_cursor(_SORTED, end) if end < total else None
@@ -147,7 +151,7 @@ async def page_of_runs(
             _, _, total = await run_in_threadpool(query_history, limit=1)
             has_more = len(ahead) > limit or total > 0
             following = _OPEN + encode_cursor(*_order(last)) if has_more else None
-            return page(documents_shown, total, following)
+            return await page(documents_shown, total, following)
     finished, following, total = await run_in_threadpool(
         query_history,
         limit=limit - len(documents_shown),
@@ -159,7 +163,7 @@ async def page_of_runs(
     executions = [document for document in documents_shown if document["id"] not in ended] + cast(
         "list[ExecutionShape]", finished
     )
-    return page(executions, total, following)
+    return await page(executions, total, following)
 
 
 def _matches(run: Execution, job: Job | None, namespace: str | None, words: Sequence[str]) -> bool:

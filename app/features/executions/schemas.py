@@ -87,6 +87,10 @@ class Execution(ResponseModel):
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
     """Last fire time covered, if this record represents a range of skipped fire times."""
+    date: NotRequired[str]
+    """The date of the run's work. Only lists of runs have it, and only for jobs with `covers`."""
+    last_date: NotRequired[str]
+    """The date of the work of `scheduled_until`, if the record has that and `date`."""
     fires: NotRequired[Annotated[int, Field(default=1)]]
     """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
