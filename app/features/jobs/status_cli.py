@@ -15,6 +15,7 @@ from app.cli.options import JobsInNamespace, JobsOnHost
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show
 from app.cli.session import connected
 from app.client.job_targets import host_of, target_options
+from app.client.run_summary import date_words
 from app.features.jobs.copies import describe_copy, read_copies, unverified_warning
 from engine.core.english import counted
 
@@ -57,12 +58,19 @@ def status(
         )
         jobs = {_name(job): job for job in (*failing["jobs"], *others["jobs"])}
         lost_runs = {name: _lost_run(client, name) for name in map(_name, failing["jobs"])}
+        dated_runs = {
+            name: lost_runs.get(name) or _last_run(client, job)
+            for name, job in jobs.items()
+            if job.get("covers")
+        }
     table = [_row(job) for job in jobs.values()]
     for row in table:
         if (name := row["job"]) in lost_runs:
             run = lost_runs[name]
             row["cause"] = _cause(run) if run else None
             row["blocked_by"] = _blocker(jobs[name], run, lost_runs)
+        if run := dated_runs.get(name):
+            row["for_date"] = date_words(run)
     total = failing["total"] + others["total"]
     summary = f"{counted(total, 'job')}, {failing['total']} failing or missed"
     if not total:
@@ -71,7 +79,7 @@ def status(
         summary += "; for all, run: chronosctl job list"
     columns = [
         name
-        for name in ("job", "host", "health", "last_run", "next_run", "cause")
+        for name in ("job", "host", "health", "last_run", "for_date", "next_run", "cause")
         if any(row.get(name) for row in table)
     ]
     data = {"jobs": table, "total": total, "failing": failing["total"]}
@@ -87,6 +95,15 @@ def _lost_run(client: ApiClient, job: str) -> types.Execution | None:
     """Return the latest of a failing job's recent runs that has a cause."""
     recent = client.executions.list(job_id=job, limit=RUNS_SHOWN).first()["executions"]
     return next(filter(_cause, recent), None)
+
+
+def _last_run(client: ApiClient, job: Mapping[str, Any]) -> types.Execution | None:
+    """Return the run that a job's `last_run` refers to, if it is among its recent runs."""
+    if not (time := job["last_run"]):
+        return None
+    recent = client.executions.list(job_id=job["id"], limit=RUNS_SHOWN).first()["executions"]
+    names = ("scheduled_time", "scheduled_until")
+    return next((run for run in recent if time in map(run.get, names)), None)
 
 
 def _blocker(
@@ -181,14 +198,16 @@ def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Ite
         {
             **run,
             "time": _shown_time(run["scheduled_time"], job),
+            "for_date": date_words(run),
             "took": duration_words(run["duration"]),
             "cause": _shown_cause(run, job),
         }
         for run in runs
     ]
+    times = ("time", "for_date") if any("date" in run for run in runs) else ("time",)
     yield ""
     yield from (
-        rows(table, ("time", "status", "took", "id", "cause"), whole=["cause"])
+        rows(table, (*times, "status", "took", "id", "cause"), whole=["cause"])
         if runs
         else ["It has not run yet."]
     )

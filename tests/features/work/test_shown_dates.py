@@ -57,3 +57,13 @@ async def test_open_runs_repeats_and_ranges_have_their_dates(pipeline):
         ("running", "2027-03-13"),
         ("success", "2027-03-10"),
     ]
+
+
+def test_status_shows_dates(run, nights):
+    header, *table = run("status").stdout.splitlines()[:-2]
+    assert "FOR DATE" in header
+    assert [" 2027-03-11 " in line for line in table] == [True, True, False]
+    jobs = json.loads(run("status", "-o", "json").stdout)["jobs"]
+    assert [job.get("for_date") for job in jobs] == ["2027-03-11", "2027-03-11", None]
+    assert " 2027-03-10 " in run("status", "extract").stdout.splitlines()[-1]
+    assert "FOR DATE" not in run("status", "plain").stdout
