@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import date
 from enum import StrEnum
 from typing import Final
 
@@ -82,6 +83,7 @@ class FireTimeExplanation:
         facts: the supporting records, in chronological order.
         before_us, after_us: the neighboring fire times, according to the schedule at that time.
         outcome: the outcome of the fire time, with its repeats; None if it has none.
+        day: the date of the work, if the job has `covers` and the time is a fire time.
     """
 
     at_us: Instant
@@ -92,6 +94,7 @@ class FireTimeExplanation:
     before_us: Instant | None = None
     after_us: Instant | None = None
     outcome: Outcome | None = None
+    day: date | None = None
 
 
 @dataclass(slots=True)
@@ -166,6 +169,9 @@ def explain_fire_time(
     )
     explanation = _with_outcome(explanation, case, history)
     job = view.job(job_id)
+    if job and job.spec.covers and case.schedule and case.schedule.next_after(at_us - 1) == at_us:
+        day = job.dates.date_of(at_us, view.original_time(job, at_us))
+        explanation = replace(explanation, day=day)
     if job is None or job.enabled or explanation.verdict is Verdict.DISABLED:
         return explanation
     summary = f"{explanation.summary}. The job is disabled now, so its schedule starts no runs"

@@ -117,6 +117,7 @@ def why_document(explanation: FireTimeExplanation) -> Document:
     """Return the API representation of why a job did or did not run at a given time."""
     return {
         "at": rfc3339(explanation.at_us),
+        **({"date": str(explanation.day)} if explanation.day else {}),
         "verdict": explanation.verdict.value,
         "outcome": explanation.outcome,
         "words": explanation.summary,

@@ -467,6 +467,8 @@ class Why(ResponseModel):
 
     job_id: str
     at: str
+    date: NotRequired[str]
+    """The date of the work, if the job has `covers` and `at` is one of its fire times."""
     verdict: Literal[
         "ran",
         "open",

@@ -100,7 +100,8 @@ def why(
     """
     with connected(context) as client:
         data = client.jobs.explain(ref, at=at or None)
-    lines = [f"{data['at']}: {data['words']}"]
+    day = f" (for {data['date']})" if "date" in data else ""
+    lines = [f"{data['at']}{day}: {data['words']}"]
     lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
     if data["before"] or data["after"]:
         around = [data["before"] or "none", data["after"] or "none"]

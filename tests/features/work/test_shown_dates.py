@@ -67,3 +67,10 @@ def test_status_shows_dates(run, nights):
     assert [job.get("for_date") for job in jobs] == ["2027-03-11", "2027-03-11", None]
     assert " 2027-03-10 " in run("status", "extract").stdout.splitlines()[-1]
     assert "FOR DATE" not in run("status", "plain").stdout
+
+
+def test_why_shows_the_date_of_a_fire_time(run, nights):
+    assert run("job", "why", "load").stdout.startswith("2027-03-12T02:00:00Z (for 2027-03-11): ")
+    assert "(for 2027-03-19)" in run("job", "why", "extract", "2027-03-20T02:00:00Z").stdout
+    assert "(for " not in run("job", "why", "extract", "2027-03-12T05:00:00Z").stdout
+    assert "(for " not in run("job", "why", "plain").stdout
