@@ -31,7 +31,7 @@ from app.node.context import NodeContext
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import Document, Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE, SUBJECT_FIELD
 from engine.model.workflows.workflow import workflow_id
 from engine.timing.local_days import wall_at
@@ -87,6 +87,9 @@ class MessageRenderer:
             self._facts = _optional(
                 lambda: node.get(_facts_cache)(run, message.made_us), RunFacts()
             )
+        self._dated_job = self._job_with_periods()
+        if not self._facts.date and incident.kind in (AlertKind.MISSED, AlertKind.NOT_DONE):
+            self._facts = self._facts._replace(date=self._latest_date())
         if self._is_over and (jobs := self._repairable_jobs()):
             self._outstanding = _optional(
                 lambda: outstanding_work(node.history, node.view, jobs, incident),
@@ -99,7 +102,8 @@ class MessageRenderer:
         lead, facts = printable(self._cause)[:CAUSE_SHOWN], self._facts
         if self._is_over and not self._is_success:
             problem = incident.title if incident.kind is AlertKind.ALARM else lead
-            lead, facts = f"The problem was: {problem}", RunFacts()
+            lead = f"The problem was: {problem}"
+            facts = RunFacts(date=facts.date if self._dated_job else "")
         answer = (
             acknowledgement_path(self._node.keyring, incident, message.channel)
             if incident.is_open
@@ -215,6 +219,9 @@ class MessageRenderer:
         if self._is_success:
             return {"Scheduled": self._local_time(incident.last_us)}
         missed_us = incident.first_us if incident.kind is AlertKind.MISSED else 0
+        first_missed = self._local_time(missed_us or 0)
+        if missed_us and incident.jobs_total == 1 and (day := self._date_of(missed_us)):
+            first_missed += f" (for {day})"
         failing = self._names.keys() & incident.root_jobs
         # The last success of a fan-out would be that of another entry.
         if len(failing) == 1 and not self._is_over and self._facts.entry is None:
@@ -222,11 +229,29 @@ class MessageRenderer:
             success_us = _optional(lambda: max(read(failing).values(), default=0), 0)
         return {
             "Since": self._local_time(incident.opened_us),
-            "First missed": self._local_time(missed_us or 0),
+            "First missed": first_missed,
             "Last success": self._local_time(success_us),
             "Resolved": self._local_time(incident.resolved_us),
             "Still to repair": _listed(self._outstanding.days),
         }
+
+    def _job_with_periods(self) -> Job | None:
+        """Return the message's first job that is not blocked, if it has `covers`."""
+        key = next((key for key in self._names if not self._incident.is_blocked(key)), "")
+        job = self._view.job(workflow_id(key))
+        return job if job and job.spec.covers else None
+
+    def _latest_date(self) -> str:
+        """Return the date of the latest lost fire time, for a message that has no run."""
+        affected = self._dated_job and self._incident.affected.get(self._dated_job.id)
+        return self._date_of(affected.fire_us if affected else self._incident.last_us)
+
+    def _date_of(self, fire_us: Instant) -> str:
+        """Return the date of a fire time's work, or "" unless a scheduled job has `covers`."""
+        job = self._dated_job
+        if not (job and job.spec.has_schedule and fire_us):
+            return ""
+        return str(job.dates.date_of(fire_us, self._view.original_time(job, fire_us)))
 
     def _local_time(self, instant: Instant) -> str:
         """Format an instant in the time zone of the run or first job, or return "" for 0."""

@@ -206,3 +206,19 @@ async def test_the_first_message_names_the_jobs_that_may_be_blocked(pipeline):
     record = about(pipeline.door, "extract")
     text = (await render(pipeline.door, record)).text
     assert "Also depend on it: default/load, default/report\n" in text
+
+
+@pytest.mark.parametrize("covers", [{"covers": "previous-day"}, {}])
+async def test_messages_without_run_details_have_the_date_of_a_period(pipeline, covers):
+    await pipeline.add("a", "0 2 * * *", **covers)
+    pipeline.run_until("11 09:00")
+    (run,) = (await pipeline.call("jobs/default/a/executions"))["executions"]
+    times = {"first_us": at("11 02:00"), "last_us": at("12 02:00")}
+    for fields, news, line in (
+        ({"kind": AlertKind.NOT_DONE}, OPENED, "For date: 2027-03-11"),
+        ({"kind": AlertKind.MISSED}, OPENED, "02:00 UTC (for 2027-03-10)"),
+        ({"execution_id": run["id"]}, RESOLVED, "For date: 2027-03-10"),
+    ):
+        record = about(pipeline.door, "a", **{"execution_id": ""} | times | fields)
+        text = (await render(pipeline.door, record, news)).text
+        assert line in text if covers else "For date" not in text and "(for " not in text
