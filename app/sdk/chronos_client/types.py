@@ -1421,6 +1421,10 @@ class CancelledExecution(TypedDict):
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
     """Last fire time covered, if this record represents a range of skipped fire times."""
+    date: NotRequired[str]
+    """The date of the run's work. Only lists of runs have it, and only for jobs with `covers`."""
+    last_date: NotRequired[str]
+    """The date of the work of `scheduled_until`, if the record has that and `date`."""
     fires: NotRequired[int]
     """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
@@ -3488,6 +3492,10 @@ class Execution(TypedDict):
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
     """Last fire time covered, if this record represents a range of skipped fire times."""
+    date: NotRequired[str]
+    """The date of the run's work. Only lists of runs have it, and only for jobs with `covers`."""
+    last_date: NotRequired[str]
+    """The date of the work of `scheduled_until`, if the record has that and `date`."""
     fires: NotRequired[int]
     """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
@@ -3554,6 +3562,10 @@ class ExecutionDetail(TypedDict):
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
     """Last fire time covered, if this record represents a range of skipped fire times."""
+    date: NotRequired[str]
+    """The date of the run's work. Only lists of runs have it, and only for jobs with `covers`."""
+    last_date: NotRequired[str]
+    """The date of the work of `scheduled_until`, if the record has that and `date`."""
     fires: NotRequired[int]
     """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
@@ -12191,6 +12203,8 @@ class Why(TypedDict):
 
     job_id: str
     at: str
+    date: NotRequired[str]
+    """The date of the work, if the job has `covers` and `at` is one of its fire times."""
     verdict: Literal[
         "ran",
         "open",
