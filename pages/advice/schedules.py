@@ -90,7 +90,7 @@ def _job_advice(console: Console, ref: str) -> None:
         applied_card(console, advice["applied"])
     for row in advice["recommendations"]:
         recommendation_card(console, row, has_details=False)
-    if not advice["enough"]:
+    if not advice["enough"] and not job.get("follows_upstream"):  # more data would change nothing
         empty_state("Not enough data", plain(advice["why"]), key="no_data")
     elif not advice["suggested_schedule"]:
         _unchanged_schedule(console, job, advice)
