@@ -8,6 +8,7 @@ from typing import Any
 
 from msgspec import json, structs
 
+from app.writes.policies import add_warning
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
@@ -27,9 +28,17 @@ def job_for(view: View, document: Mapping[str, Any]) -> Job | None:
 
 def check_not_renamed(view: View, document: Mapping[str, Any]) -> None:
     """Refuse to create a job beside the one that its document means to rename."""
-    if (name := former_name(document)) and view.job(name):
+    original = view.job(document["id"]) if isinstance(document.get("id"), str) else None
+    namespace, name = document.get("namespace") or "default", document.get("name")
+    if original and original.namespace == namespace and original.name != name:
+        message = (
+            f"{name} has the ID of {original.name}, but becomes a second job; to rename that job "
+            f"instead, write renamed_from: {original.name}"
+        )
+        add_warning("job", (namespace, str(name)), "id", message)
+    if (former := former_name(document)) and view.job(former):
         hint = "rename it with chronosctl apply, or remove the field to create a second job"
-        raise InvalidDocument([Problem("renamed_from", f"the job {name} still exists", hint)])
+        raise InvalidDocument([Problem("renamed_from", f"the job {former} still exists", hint)])
 
 
 def with_renamed_dependents(

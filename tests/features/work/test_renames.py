@@ -66,3 +66,9 @@ async def test_a_rename_cannot_hide_a_cycle(pipeline):
     patch = {"name": "fetch", "dependencies": ["report"]}
     error = await pipeline.call("jobs/default/extract", patch, method="PATCH", status=409)
     assert "wait for each other" in error["message"]
+
+
+async def test_an_export_under_another_name_warns_that_it_is_a_second_job(pipeline):
+    exported = await pipeline.add("extract", "0 2 * * *")
+    await pipeline.call("jobs/apply", {"jobs": [exported | {"name": "fetch"}]})
+    assert "write renamed_from: extract" in pipeline.warnings
