@@ -59,6 +59,7 @@ def all_candidates(
 
     With `is_wanted`, only the work that it accepts is yielded, and is assumed to run.
     """
+    wanted = set[str]()
     for job in jobs:
         upstream = [
             (other, past.timeline(other))
@@ -67,8 +68,10 @@ def all_candidates(
         ]
         own = past.timeline(job)
         for work in past.of(job):
-            candidate = Candidate(job, work, _required(view, job, work, own, upstream))
+            candidate = Candidate(job, work, _required(view, job, work, own, upstream, wanted))
             will_run = is_wanted is not None and is_wanted(candidate)
+            if will_run:
+                wanted.add(work.key)
             if will_run or is_wanted is None:
                 yield candidate
             if candidate.required:
@@ -140,6 +143,7 @@ def _required(
     work: WorkRecord,
     own: list[WorkRecord],
     upstream: list[tuple[Job, list[WorkRecord]]],
+    wanted: Collection[str],
 ) -> dict[str, list[WorkRecord]]:
     """Return the work that a fire time depends on. `own` and `upstream` have the timelines."""
     if job.spec.dependencies is None or not work.cause.has_fire_time:
@@ -155,7 +159,16 @@ def _required(
             ]
         else:
             works = work_in_period(other.id, timeline, times, at)
+            if times[0] < other.created_at < times[1]:
+                works = _since_creation(other, works, wanted) or works
         required[f"{other.namespace}/{other.name}"] = works
     if job.spec.dependencies.wait_for_previous:
         required[f"{job.namespace}/{job.name}"] = previous_work(own, at)
     return required
+
+
+def _since_creation(job: Job, works: list[WorkRecord], wanted: Collection[str]) -> list[WorkRecord]:
+    """Leave out the fire times from before a job existed, unless they have run or are to run."""
+    return [
+        work for work in works if work.last_us >= job.created_at or work.run or work.key in wanted
+    ]
