@@ -74,23 +74,27 @@ def changed_followers(view: View, job: Job, spec: JobSpec) -> list[tuple[Job, Jo
 
 
 def check_lost_days(view: View, changes: Sequence[tuple[Job, JobSpec]], actor: str) -> None:
-    """Warn about followers that an edit leaves without a run for some days.
+    """Warn about followers that an edit gives other periods, or no run for some days.
 
     Raises:
         InvalidDocument: the actor may not edit such a follower, whose team would not notice.
     """
     access = access_of(actor)
     for follower, new in changes:
-        if not follower.enabled or (day := first_dropped_date(view, follower, new)) is None:
+        if not follower.enabled:
+            continue
+        if new.covers is not follower.spec.covers:
+            field, effect = "covers", "covers other periods"
+        elif day := first_dropped_date(view, follower, new):
+            field, effect = "schedule", f"gets no run for {day}"
+        else:
             continue
         if not all(map(access.permits, needs_on_job("job:update", follower))):
-            reason = f"a dependent without a schedule would get no run for {day}"
-            hint = (
-                "you may not edit that job; ask its owners to give it a schedule of its own first"
-            )
-            raise InvalidDocument([Problem("schedule", reason, hint)])
-        reason = f"it has the fire times of its upstream, and so gets no run for {day}"
-        warn(new, Problem("schedule", reason, "if it needs one, give it a schedule or a trigger"))
+            reason = f"a dependent that you may not edit follows this job, and then {effect}"
+            hint = "ask its owners to give it a schedule of its own first"
+            raise InvalidDocument([Problem(field, reason, hint)])
+        reason = f"it follows its upstream, and so {effect}"
+        warn(new, Problem(field, reason, f"to keep it as it was, state its {field}"))
 
 
 def allows_trial(view: View, job: Job) -> bool:

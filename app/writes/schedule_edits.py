@@ -40,11 +40,12 @@ def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> H
         return None
     if bool(spec.covers) != bool(job.spec.covers):
         _warn_about_shifted_dates(view, job, spec, now_us)
-    if is_retimed and job.spec.covers and not spec.follows_upstream:
+    if is_retimed and job.spec.covers and spec.covers and not spec.follows_upstream:
         _warn_about_dropped_periods(view, job, spec)
-    has_other_periods = job.spec.covers and job.spec.covers is not spec.covers
-    if spec.covers and (is_retimed or has_other_periods):
-        return _period_handover(view, job, spec, spec.covers, now_us)
+    # An edit that adds `covers` says what the earlier runs have covered too.
+    former = job.spec.covers or spec.covers
+    if former and (is_retimed or former is not spec.covers):
+        return _period_handover(view, job, spec, former, now_us)
     return _dropped_day(view, job, spec, now_us) if is_retimed else None
 
 
@@ -81,9 +82,11 @@ def first_dropped_date(view: View, job: Job, spec: JobSpec) -> date | None:
     after_us = max(view.now_us, view.next_us(job.id) or 0) if spec.has_schedule else view.now_us
     for fire_us in view.fires(job).between(after_us, FOREVER_US, COMPARED_FIRES):
         original_us = view.original_time(job, fire_us)
+        day = job.dates.date_of(fire_us, original_us)
         times = needed_times(job, fire_us, original_us, edited) if spec.covers else None
-        if not spec.has_schedule or (times and not schedule.count(times[0] - 1, times[1] - 1)):
-            return job.dates.date_of(fire_us, original_us)
+        start_us, end_us = times or edited.dates.times_of(day, day)
+        if not schedule.count(start_us - 1, end_us - 1):
+            return day
     return None
 
 
@@ -101,15 +104,14 @@ def first_undecided_fire(
 
 
 def _period_handover(
-    view: View, job: Job, spec: JobSpec, covers: Covers, now_us: Instant
+    view: View, job: Job, spec: JobSpec, former: Covers, now_us: Instant
 ) -> Handover | None:
     """Continue with the first period that is undecided, even if its new time has passed."""
     pending_us = view.next_us(job.id)
     undecided_us = pending_us or job.stopped_before_us
     if not undecided_us:
         return None
-    # An edit that also adds `covers` says what the earlier runs have covered too.
-    former = job.spec.covers or covers
+    covers = spec.covers
     before, after = job.dates._replace(covers=former), Dates(covers, spec.timezone)
     latest_us = _latest_decided_fire(view, job, before, undecided_us)
     has_run = bool(latest_us > job.created_at or view.last_run(job.id) or view.is_busy(job.id))
@@ -130,9 +132,9 @@ def _period_handover(
     schedule = view.fires_of(spec, job.id)
     edited = structs.replace(job, spec=spec, past_dating=past_dating)
     # A disabled job owes no period, and periods of another length cannot be continued.
-    if pending_us is None or covers.unit != former.unit:
+    if pending_us is None or covers is None or covers.unit != former.unit:
         next_us = schedule.next_after(min(now_us, (pending_us or now_us + 1) - 1))
-        if pending_us:
+        if pending_us and covers:
             _describe_next_period(view, edited, handover.decided_us, next_us, now_us)
         return structs.replace(handover, next_us=next_us)
     owed = before.position_of(pending_us, view.original_time(job, pending_us))

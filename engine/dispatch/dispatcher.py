@@ -78,9 +78,10 @@ class Request(Record, frozen=True, kw_only=True):
 
     @property
     def covers_period(self) -> bool:
-        """Whether the job, or the workflow that runs it, has `covers`."""
-        context = self.execution.context
-        return bool(self.job.spec.covers or (context and context.covers))
+        """Whether the job, or the workflow that runs it, has `covers` for this run's time."""
+        job, context = self.job, self.execution.context
+        had_covers = job.past_dating and job.dates.covers_at(self.execution.scheduled_us)
+        return bool(job.spec.covers or had_covers or (context and context.covers))
 
     def date_values(self) -> dict[str, str]:
         """Return the run's `Date`, and with `covers` its `Period-Start` and `Period-End`."""

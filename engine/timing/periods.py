@@ -6,6 +6,7 @@ A job without `covers` has no periods. The date of its work is that of the fire 
 from __future__ import annotations
 
 from calendar import monthrange
+from collections.abc import Callable
 from datetime import date, timedelta
 from enum import StrEnum
 from functools import lru_cache
@@ -86,6 +87,16 @@ class Dates(NamedTuple):
         """Return the `covers` that applies to a fire time."""
         return self._settings_at(fire_us)[0]
 
+    def covers_on(self, day: date) -> Covers | None:
+        """Return the `covers` of the first work that covers a day."""
+        return self.covers_at(self.first_time_with(day)) if self.past_dating else self.covers
+
+    @property
+    def longest_us(self) -> int:
+        """An upper bound on the length of the job's present and past periods; 0 if it has none."""
+        used = (self.covers, *(past.covers for past in self.past_dating))
+        return max((covers.longest_us for covers in used if covers), default=0)
+
     def period_of(self, fire_us: Instant, original_us: Instant = 0) -> Period | None:
         """Return the period that a fire time covers, or None if the job has no `covers`."""
         covers, timezone = self._settings_at(fire_us)
@@ -93,7 +104,9 @@ class Dates(NamedTuple):
             return None
         period = _period(covers, timezone, original_us or fire_us)
         edits = [past.until_us for past in self.past_dating if past.until_us < fire_us]
-        if edits and (previous := self.period_of(edits[-1])) and _follows(covers, previous, period):
+        former = self.covers_at(edits[-1]) if edits else None
+        previous = self.period_of(edits[-1]) if former and former.unit == covers.unit else None
+        if previous and _follows(covers, previous, period):
             # The first period in a new time zone is longer or shorter, so that no hour is lost.
             return period._replace(start_us=previous.end_us)
         return period
@@ -118,28 +131,29 @@ class Dates(NamedTuple):
 
     def first_time_of(self, day: date) -> Instant:
         """Return the earliest possible fire time whose work has this date, or a later one."""
-        since_us = -DAY_US
-        for until_us, timezone, covers in self.past_dating:
-            if (first_us := _first_time_of(self.covers and covers, timezone, day)) <= until_us:
-                return max(since_us, first_us)
-            since_us = until_us + 1
-        return max(since_us, _first_time_of(self.covers, self.timezone, day))
+        return self._first_time(
+            lambda covers, zone: _first_time_from(covers, zone, _midnight(zone, day))
+        )
 
     def first_time_with(self, day: date) -> Instant:
         """Like `first_time_of`, but counting the week or month that a day is in the middle of."""
-        if self.covers is Covers.PREVIOUS_WEEK:
-            return self.first_time_of(day - timedelta(days=day.weekday()))
-        return self.first_time_of(
-            day.replace(day=1) if self.covers is Covers.PREVIOUS_MONTH else day
+        return self._first_time(
+            lambda covers, zone: _first_time_from(
+                covers, zone, _midnight(zone, _first_day_of(covers, day))
+            )
         )
-
-    def times_of(self, first: date, last: date) -> Span:
-        """Return the range of the fire times whose work covers any day from `first` to `last`."""
-        return self.first_time_with(first), self.first_time_of(last + timedelta(days=1))
 
     def first_time_from(self, start_us: Instant) -> Instant:
         """Return the earliest possible fire time whose period starts at or after an instant."""
-        return _first_time_from(self.covers, find_zone(self.zone_at(start_us)), start_us)
+        return self._first_time(lambda covers, zone: _first_time_from(covers, zone, start_us))
+
+    def times_of(self, first: date, last: date) -> Span:
+        """Return the range of the fire times whose work covers any day from `first` to `last`."""
+        end_us = self.first_time_of(last + timedelta(days=1))
+        if self.past_dating and self.covers_on(last) not in (None, Covers.PREVIOUS_HOUR):
+            # After a change to longer periods, the first of those has this day too.
+            end_us = min(end_us, self.times_with_period_of(self.first_time_with(last))[1])
+        return self.first_time_with(first), end_us
 
     def times_with_period_of(self, fire_us: Instant) -> Span:
         """Return the range of the fire times that cover the same period as this one."""
@@ -149,10 +163,19 @@ class Dates(NamedTuple):
         zone = find_zone(timezone)
         return _boundary(covers, zone, fire_us, 0), _boundary(covers, zone, fire_us, 1)
 
+    def _first_time(self, find: Callable[[Covers | None, Zone], Instant]) -> Instant:
+        """Return the time that `find` gives for the earliest settings that still applied then."""
+        since_us = -DAY_US
+        for until_us, timezone, covers in self.past_dating:
+            if (first_us := find(covers, find_zone(timezone))) <= until_us:
+                return max(since_us, first_us)
+            since_us = until_us + 1
+        return max(since_us, find(self.covers, find_zone(self.timezone)))
+
     def _settings_at(self, fire_us: Instant) -> tuple[Covers | None, str]:
         for until_us, timezone, covers in self.past_dating:
             if fire_us <= until_us:
-                return self.covers and covers, timezone
+                return covers, timezone
         return self.covers, self.timezone
 
 
@@ -189,9 +212,11 @@ def last_day_of(covers: Covers, first_day: date) -> date:
     return first_day + timedelta(days=6 if covers is Covers.PREVIOUS_WEEK else 0)
 
 
-def _first_time_of(covers: Covers | None, timezone: str, day: date) -> Instant:
-    zone = find_zone(timezone)
-    return _first_time_from(covers, zone, _midnight(zone, day))
+def _first_day_of(covers: Covers | None, day: date) -> date:
+    """Return the first day of the period that contains a day."""
+    if covers is Covers.PREVIOUS_WEEK:
+        return day - timedelta(days=day.weekday())
+    return day.replace(day=1) if covers is Covers.PREVIOUS_MONTH else day
 
 
 def _first_time_from(covers: Covers | None, zone: Zone, start_us: Instant) -> Instant:

@@ -20,7 +20,7 @@ def work_identity(
     """Return the fields that name a piece of work."""
     job = view.job(job_id)
     dates = job.dates if job else Dates(None, "UTC")
-    if zone and not dates.covers:
+    if zone and not dates.covers_at(fire_us):
         dates = Dates(None, zone)
     return {
         "work": key,

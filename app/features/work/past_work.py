@@ -122,7 +122,7 @@ class PastWork:
                 end_us = self._view.fires(upstream).next_after(period[1]) or self._now_us
                 end_us = self._view.fires(job).next_after(end_us) or self._now_us
                 # With `covers`, a run can also be due before the upstream run for its period.
-                length_us = job.spec.covers.longest_us if job.spec.covers else 0
+                length_us = job.dates.longest_us
                 end_us = min(end_us + DAY_US + length_us, self._now_us + 1)
                 self._extend(job, period[0] - length_us, end_us)
         if job.spec.dependencies and job.spec.dependencies.wait_for_previous:
@@ -160,7 +160,9 @@ class PastWork:
         return previous
 
     def _extend(self, job: Job, start_us: Instant, end_us: Instant) -> None:
-        if job.spec.covers and 0 < start_us < end_us:  # a period's run may have had another time
+        if (
+            job.dates.longest_us and 0 < start_us < end_us
+        ):  # a period's run may have had another time
             start_us = min(start_us, job.dates.times_with_period_of(start_us)[0])
             period_end_us = job.dates.times_with_period_of(end_us - 1)[1]
             end_us = max(end_us, min(period_end_us, self._now_us + 1))

@@ -56,7 +56,7 @@ def periods_of(jobs: Iterable[Job], since: str, until: str, now_us: Instant) -> 
     for dates in {*dates_by_job.values()}:
         start_us = _instant(since, dates, now_us, "since")
         end_us = _instant(until, dates, now_us, "until") if until else now_us + 1
-        by_clock = dates._replace(covers=None)
+        by_clock = Dates(None, dates.timezone)
         if _instant(since, by_clock, now_us, "since") >= (
             _instant(until, by_clock, now_us, "until") if until else now_us + 1
         ):

@@ -57,7 +57,7 @@ def dates_of_run(job: Job, context: RunContext | None) -> Dates:
     """Return how a run gets its date and period. A step has those of its workflow."""
     if context and context.covers:
         return Dates(context.covers, context.timezone)
-    if context and context.timezone and not job.spec.covers:
+    if context and context.timezone and not job.dates.covers_at(context.fire_us):
         return Dates(None, context.timezone)
     return job.dates
 
@@ -68,11 +68,11 @@ def needed_times(job: Job, fire_us: Instant, original_us: Instant, upstream: Job
     The range does not depend on the upstream's time of day, so it survives an edit of that.
     Return None if the job needs only the upstream's latest fire time.
     """
-    covers, period = job.spec.covers, job.dates.period_of(fire_us, original_us)
+    covers, period = job.dates.covers_at(fire_us), job.dates.period_of(fire_us, original_us)
     if covers is None or period is None or not upstream.spec.has_schedule:
         return None
     start_us, end_us, first_day = period
-    part = upstream.spec.covers
+    part = upstream.dates.covers_on(first_day)
     if part is None:
         fires = schedule_of(upstream.spec.timing, upstream.id).count(start_us - 1, end_us - 1)
         return (start_us, end_us) if fires > 1 else None
@@ -82,6 +82,9 @@ def needed_times(job: Job, fire_us: Instant, original_us: Instant, upstream: Job
         return None
     # Dates are matched instead of instants, because the two time zones may differ.
     last_day = last_day_of(covers, first_day)
+    if (latest := upstream.dates.covers_on(last_day)) and latest.unit == covers.unit:
+        # One run has the whole period, even if an edit left shorter ones at its beginning.
+        return upstream.dates.times_of(last_day, last_day)
     if (covers.unit, part.unit) == ("month", "week"):  # a month needs the weeks that end in it
         last_day -= timedelta(days=6)
     return upstream.dates.times_of(first_day, last_day)

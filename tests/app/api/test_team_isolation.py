@@ -462,9 +462,10 @@ async def test_an_edit_cannot_take_days_from_a_follower_of_another_team(teams):
     follower = {"name": "report", "namespace": "b", "url": CHANNEL, "dependencies": ["a/extract"]}
     await teams.ok("ab", "jobs", follower)
     await teams.ok("a", "jobs/a/extract", {"schedule": "0 5 * * *"}, "PATCH")
-    for schedule in ("@weekly", "@manually"):
-        refused = await teams.call("a", "jobs/a/extract", {"schedule": schedule}, "PATCH")
-        assert "would get no run for" in refused.text
+    weekly = {"schedule": "0 2 * * MON", "covers": "previous-week"}
+    for patch in ({"schedule": "@weekly"}, {"schedule": "@manually"}, {"covers": None}, weekly):
+        refused = await teams.call("a", "jobs/a/extract", patch, "PATCH")
+        assert "a dependent that you may not edit" in refused.text
         assert "report" not in refused.text
     await teams.ok("ab", "jobs/a/extract", {"schedule": "@weekly"}, "PATCH")
 

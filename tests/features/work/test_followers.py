@@ -127,4 +127,4 @@ async def test_an_edit_names_the_followers_that_lose_days(pipeline):
     await pipeline.add_followers()
     assert "gets no run" not in await pipeline.edit("extract", schedule="0 23 * * *")
     warnings = await pipeline.edit("extract", schedule="0 2 * * 1-5")
-    assert "report: it has the fire times of its upstream, and so gets no run for" in warnings
+    assert "report: it follows its upstream, and so gets no run for" in warnings

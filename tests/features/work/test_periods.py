@@ -261,3 +261,58 @@ async def test_saving_warns_if_the_upstream_of_a_day_runs_less_often(pipeline):
     await pipeline.add_periods("load", "0 3 * * *", covers="previous-day", dependencies=["extract"])
     warnings = await pipeline.edit("extract", schedule="0 2 * * MON", covers="previous-week")
     assert "extract runs less often, so this job uses its latest run" in warnings
+
+
+OTHER_PERIODS = [
+    {"schedule": "0 2 * * MON", "covers": "previous-week"},
+    {"schedule": "0 2 1 * *", "covers": "previous-month"},
+    {"schedule": "@hourly", "covers": "previous-hour"},
+    {"schedule": "0 5 * * *", "covers": "day"},
+]
+
+
+@pytest.mark.parametrize("edit", OTHER_PERIODS, ids=lambda edit: edit["covers"])
+@pytest.mark.parametrize("day", [11, 12])
+async def test_earlier_days_stay_days_when_the_periods_change(pipeline, edit, day):
+    await pipeline.add_followers()
+    pipeline.run_until("13 09:00")
+    await pipeline.edit("extract", **edit)
+    pipeline.run_until("15 09:00")
+    selection = [{"job": "extract", "at": f"2027-03-{day}"}]
+    await pipeline.repair(selection=selection, mark_wrong=True, note="no rows")
+    assert sorted(await pipeline.outstanding()) == days(day)
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == days(day)
+    await pipeline.run_date("load", day)
+    assert pipeline.done == [f"load/{day}"]
+
+
+async def test_an_earlier_week_is_found_by_any_of_its_days(pipeline):
+    await pipeline.add_periods("total", "0 2 * * MON", covers="previous-week")
+    pipeline.run_until("15 09:00")
+    await pipeline.edit("total", schedule="0 2 * * *", covers="previous-day")
+    pipeline.run_until("17 09:00")
+    await pipeline.run_date("total", 11)
+    assert pipeline.done == ["total/08"]
+
+
+@pytest.mark.parametrize("edit", [{}, {"schedule": "0 5 * * *"}])
+async def test_earlier_days_keep_their_dates_when_covers_is_removed(pipeline, edit):
+    await pipeline.add_followers()
+    pipeline.failing = {"extract/11"}
+    pipeline.run_until("13 09:00")
+    pipeline.failing = set()
+    await pipeline.edit("extract", covers=None, **edit)
+    assert sorted(await pipeline.outstanding()) == days(11)
+    await pipeline.repair("extract", downstream=True)
+    assert pipeline.done == days(11)
+
+
+async def test_a_week_in_which_its_upstream_was_created_can_run_again(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    await pipeline.add_periods("total", covers="previous-week", dependencies=["extract"])
+    pipeline.run_until("15 09:00")
+    await pipeline.run_date("extract", 12, downstream=True)
+    assert pipeline.done == ["extract/12", "total/08"]
+    await pipeline.repair("extract", since="2027-03-08", which="incomplete", downstream=True)
+    assert pipeline.done == ["extract/08", "extract/09", "total/08"]
