@@ -200,4 +200,5 @@ async def test_a_page_of_open_runs_looks_up_only_the_jobs_that_it_shows() -> Non
     services: Any = SimpleNamespace(view=view, queries=history)
     page = await page_of_runs(services, job_id=None, statuses=None, limit=BOUND, cursor=None)
     assert (len(page["executions"]), page["total"]) == (BOUND, RUNS)
-    assert backlog.reads == RUNS + BOUND  # one copy of the list, and the jobs of the page
+    # One copy of the list, and the jobs of the page for their names and for their dates.
+    assert backlog.reads == RUNS + 2 * BOUND
