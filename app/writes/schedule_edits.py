@@ -116,11 +116,11 @@ def _period_handover(
     latest_us = _latest_decided_fire(view, job, before, undecided_us)
     has_run = bool(latest_us > job.created_at or view.last_run(job.id) or view.is_busy(job.id))
     past_dating = job.past_dating
-    if has_run and (spec.timezone, covers) != (job.spec.timezone, former):
-        until_us = max([latest_us, *(past.until_us for past in past_dating)])
-        past_dating = (*past_dating, PastDating(until_us, job.spec.timezone, former))[
-            -PAST_DATING_MAX:
-        ]
+    # Settings under which the job never fired date no work.
+    has_dated_work = has_run and all(past.until_us < latest_us for past in past_dating)
+    if has_dated_work and (spec.timezone, covers) != (job.spec.timezone, former):
+        past_dating = (*past_dating, PastDating(latest_us, job.spec.timezone, former))
+        past_dating = past_dating[-PAST_DATING_MAX:]
     handover = Handover(
         pending_us=pending_us,
         next_us=None,

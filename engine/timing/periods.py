@@ -149,8 +149,9 @@ class Dates(NamedTuple):
 
     def times_of(self, first: date, last: date) -> Span:
         """Return the range of the fire times whose work covers any day from `first` to `last`."""
-        end_us = self.first_time_of(last + timedelta(days=1))
-        if self.past_dating and self.covers_on(last) not in (None, Covers.PREVIOUS_HOUR):
+        next_day = last + timedelta(days=1)
+        end_us, covers = self.first_time_of(next_day), self.covers_on(last)
+        if covers not in (None, Covers.PREVIOUS_HOUR, self.covers_on(next_day)):
             # After a change to longer periods, the first of those has this day too.
             end_us = min(end_us, self.times_with_period_of(self.first_time_with(last))[1])
         return self.first_time_with(first), end_us

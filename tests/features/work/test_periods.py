@@ -316,3 +316,13 @@ async def test_a_week_in_which_its_upstream_was_created_can_run_again(pipeline):
     assert pipeline.done == ["extract/12", "total/08"]
     await pipeline.repair("extract", since="2027-03-08", which="incomplete", downstream=True)
     assert pipeline.done == ["extract/08", "extract/09", "total/08"]
+
+
+async def test_several_time_zones_between_two_runs_lose_no_day_of_a_chain(pipeline):
+    await pipeline.add_followers()
+    await pipeline.edit("extract", schedule="5 18 * * *")
+    pipeline.run_until("11 23:00")
+    for zone in ("Australia/Sydney", "UTC", "America/New_York"):
+        await pipeline.edit("extract", timezone=zone)
+    pipeline.run_until("12 23:30")
+    assert pipeline.done[-6:] == days(10, 11)
