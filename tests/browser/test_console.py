@@ -174,7 +174,7 @@ def test_finished_run_shows_its_error_and_can_run_again(
     page.wait_for_url(lambda url: ended["execution"] not in url)
     idle(page)
     facts = page.get_by_test_id("stTableStyledTable").first
-    expect(facts.get_by_text("replay", exact=True)).to_be_visible()
+    expect(facts.get_by_text("run again", exact=True)).to_be_visible()
     expect(page.locator(".st-key-run_outcome")).to_contain_text("HTTP 503")  # without a reload
 
 

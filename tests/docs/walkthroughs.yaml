@@ -173,7 +173,11 @@ scheduling/periods:
   replace: {"2026-12-30": $(date -ud '3 days ago' +%F)}
 scheduling/repairing-runs:
   setup: job default/extract && STATUS=503 job default/report && run default/report
-  replace: {exe_1f3a: $(last 'exe_\w+')}
+  before: {repair extract --date: chronosctl job run extract --date yesterday --wait 1m}
+  replace:
+    exe_1f3a: $(chronosctl run list --job report | grep -om1 'exe_\w*')
+    --mark-wrong: --mark-wrong --yes
+    --mark-done: --mark-done --yes
 scheduling/templates:
   setup: echo https://hooks.example.com/services/a/b/c > slack-url.txt
   before: {template publish: "sed -i 's/^name: .*/name: shop/' shop.yaml"}
