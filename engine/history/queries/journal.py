@@ -49,6 +49,7 @@ class JournalEvent(NamedTuple):
     """An event for the subscriptions of a namespace. The namespace "" means the cluster.
 
     If `job_id` is set, the event is about a job whose name and namespace are not filled in yet.
+    `is_derived` is set if the event was built from the history. The data of others can be anything.
     """
 
     position: LogPosition
@@ -56,6 +57,7 @@ class JournalEvent(NamedTuple):
     namespace: str
     event: Event
     job_id: str = ""
+    is_derived: bool = False
 
 
 # ---- writing ---------------------------------------------------------------------------------
@@ -176,7 +178,8 @@ def _journal_event(row: Sequence[Any]) -> JournalEvent:
         identity = identity or f"{entry}-{position}"
         document = _event(identity, type_, source, at_us, _with_times(orjson.loads(data)))
         document["subject"] = subject
-    return JournalEvent(LogPosition(entry, position), at_us, namespace, document, job_id)
+    at = LogPosition(entry, position)
+    return JournalEvent(at, at_us, namespace, document, job_id, is_derived=event is None)
 
 
 def _with_times(data: dict[str, Any]) -> dict[str, Any]:
@@ -225,13 +228,13 @@ def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> Jour
     The event of a run gets the date of its work.
     """
     if not entry.job_id:
-        return _with_date(entry, find_job)
+        return _with_date(entry, find_job) if entry.is_derived else entry
     job = find_job(entry.job_id)
     return _with_name(entry, job.name, job.namespace) if job else None
 
 
 def _with_date(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent:
-    data = entry.event.get("data") or {}
+    data = entry.event["data"]
     if "scheduled_time" not in data or (job := find_job(data.get("job_id", ""))) is None:
         return entry
     day = job.dates.date_of(from_datetime(datetime.fromisoformat(data["scheduled_time"])))

@@ -123,6 +123,17 @@ async def test_events_arrive_in_order_per_key_despite_errors(
         assert by_shop == {shop: [*range(shop, 200, 7)] for shop in range(7)}
 
 
+async def test_data_arrives_unchanged_even_if_it_looks_like_that_of_a_run(program, tmp_path):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        job = {"name": "a", "schedule": "@yearly", "url": program.url}
+        job_id = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
+        await subscribe(client, "crm", program.url, key="'all'")
+        data = [7, "scheduled_time", ["scheduled_time"], {"job_id": job_id, "scheduled_time": "?"}]
+        await send(client, *enumerate(data))
+        received = await wait_for_events(program, "/crm", len(data))
+        assert [event["data"] for event in received] == data
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("level", [4, 5])
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
