@@ -27,7 +27,7 @@ def job_for(view: View, document: Mapping[str, Any]) -> Job | None:
 
 
 def check_not_renamed(view: View, document: Mapping[str, Any]) -> None:
-    """Refuse to create a job beside the one that its document means to rename."""
+    """Refuse a new job whose `renamed_from` still exists, and warn if it has another job's ID."""
     original = view.job(document["id"]) if isinstance(document.get("id"), str) else None
     namespace, name = document.get("namespace") or "default", document.get("name")
     if original and original.namespace == namespace and original.name != name:

@@ -55,8 +55,8 @@ def _depth_first(
 ) -> Iterator[RepairItem]:
     """Yield items by their times, except that each is followed by the items that it releases.
 
-    An item that would overwrite a result which others have yet to read comes after them, unless
-    they need that very item.
+    An item that would overwrite a result which others have yet to read comes after them. If
+    those readers are themselves waiting for that item, it goes first.
     """
     by_key = {item.work: item for item in items}
     by_time = sorted(items, key=lambda item: -item.fire_us if newest_first else item.fire_us)

@@ -212,7 +212,7 @@ class PastWork:
                 original_us = self._view.original_time(job, fire_us)
                 position = dates.position_of(fire_us, original_us)
                 first_us, next_us = dates.times_with_period_of(original_us)
-                # Its record may have expired.
+                # Retention may have deleted the record of a period that did have a fire time.
                 was_scheduled = former.count(first_us - 1, min(next_us - 1, following.at_us))
                 if position not in known and not was_scheduled:
                     known.add(position)
