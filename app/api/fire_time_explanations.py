@@ -169,7 +169,8 @@ def explain_fire_time(
     )
     explanation = _with_outcome(explanation, case, history)
     job = view.job(job_id)
-    if job and job.spec.covers and case.schedule and case.schedule.next_after(at_us - 1) == at_us:
+    is_fire_time = case.schedule and case.schedule.next_after(at_us - 1) == at_us
+    if job and job.dates.has_had_periods and is_fire_time:
         day = job.dates.date_of(at_us, view.original_time(job, at_us))
         explanation = replace(explanation, day=day)
     if job is None or job.enabled or explanation.verdict is Verdict.DISABLED:

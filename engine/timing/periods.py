@@ -92,6 +92,11 @@ class Dates(NamedTuple):
         return self.covers_at(self.first_time_with(day)) if self.past_dating else self.covers
 
     @property
+    def has_had_periods(self) -> bool:
+        """Whether the job has `covers`, or had it for earlier fire times."""
+        return bool(self.covers) or any(past.covers for past in self.past_dating)
+
+    @property
     def longest_us(self) -> int:
         """An upper bound on the length of the job's present and past periods; 0 if it has none."""
         used = (self.covers, *(past.covers for past in self.past_dating))

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from analytics.charts.units import duration, milliseconds
+from app.client.run_summary import date_words
 from app.console.session import Console
 from app.console.table import (
     Action,
@@ -60,12 +60,12 @@ def run_table(
     runs: RunFilter,
     *,
     of_one_job: bool = False,
-    date_of: Callable[[types.Execution], str] | None = None,
+    with_dates: bool = False,
 ) -> None:
     """Show the runs of a filter, and update them while its range follows the current time."""
     columns = [column for column in _columns(console) if not (of_one_job and column.title == "Job")]
-    if date_of:
-        columns.insert(0, Column("For date", date_of))
+    if with_dates:
+        columns.insert(0, Column("For date", date_words))
 
     def draw() -> None:
         table(

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from datetime import datetime
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from app.console.session import Console
-from engine.core.clock import from_datetime
 from engine.model.jobs.short_form import lacks_own_schedule
-from engine.timing.periods import Covers, Dates
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -21,7 +17,6 @@ COVERS: Final = {
     "previous-week": "the previous week",
     "previous-month": "the previous month",
 }
-MOVED_RUNS_MAX: Final = 1_000
 
 
 def has_periods(document: Mapping[str, Any]) -> bool:
@@ -47,24 +42,3 @@ def describe_timing(job: types.Job, schedule_words: str) -> str:
     if covers := job.get("covers"):
         parts.append(f"covers {COVERS[covers]}")
     return " · ".join(parts)
-
-
-def run_dates(console: Console, job: types.Job) -> Callable[[types.Execution], str] | None:
-    """Return a function that gives the date that a run is for, or None without `covers`."""
-    if not (covers := job.get("covers")):
-        return None
-    known = {}
-    if job["calendar"] and job["on_closed"] != "skip":  # a moved run keeps its original period
-        listed = console.client.work.list(job=[job["id"]], since="3650d", limit=MOVED_RUNS_MAX)
-        known = {work["scheduled_time"]: work["date"] for work in listed["work"]}
-
-    def date_of(run: types.Execution) -> str:
-        dates = Dates(Covers(covers), run.get("timezone") or job["timezone"])
-        times = filter(None, (run["scheduled_time"], run.get("scheduled_until")))
-        days = (
-            known.get(time) or str(dates.date_of(from_datetime(datetime.fromisoformat(time))))
-            for time in times
-        )
-        return " to ".join(dict.fromkeys(days))
-
-    return date_of

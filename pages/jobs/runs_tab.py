@@ -12,7 +12,6 @@ from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import ALL_TIME, time_range_control
 from pages.executions.log_search import log_matches
 from pages.executions.run_table import STATUSES, run_table
-from pages.jobs.periods import run_dates
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -39,4 +38,4 @@ def runs_tab(console: Console, job: types.Job) -> None:
         with st.container(), showing_errors():
             log_matches(console, job, text, period)
     runs = RunFilter(period, job=job["id"], status=status or "")
-    run_table(console, runs, of_one_job=True, date_of=run_dates(console, job))
+    run_table(console, runs, of_one_job=True, with_dates=bool(job.get("covers")))

@@ -18,9 +18,10 @@ if TYPE_CHECKING:
 
 
 async def add_dates(services: Services, runs: Sequence[Execution]) -> None:
-    """Set `date` and `last_date`. The history is only queried for jobs with `covers`."""
+    """Set `date` and `last_date`. The history is only queried for jobs that have had `covers`."""
     view = services.view
-    dated = [(run, job) for run in runs if (job := view.job(run["job_id"])) and job.spec.covers]
+    jobs = ((run, view.job(run["job_id"])) for run in runs)
+    dated = [(run, job) for run, job in jobs if job and job.dates.has_had_periods]
     if not dated:
         return
     ids = {run["id"] for run, _ in dated}

@@ -160,9 +160,8 @@ class PastWork:
         return previous
 
     def _extend(self, job: Job, start_us: Instant, end_us: Instant) -> None:
-        if (
-            job.dates.longest_us and 0 < start_us < end_us
-        ):  # a period's run may have had another time
+        if job.dates.has_had_periods and 0 < start_us < end_us:
+            # A period's run may have had another time.
             start_us = min(start_us, job.dates.times_with_period_of(start_us)[0])
             period_end_us = job.dates.times_with_period_of(end_us - 1)[1]
             end_us = max(end_us, min(period_end_us, self._now_us + 1))
@@ -193,11 +192,7 @@ class PastWork:
         dates, records = job.dates, self._records[job.id]
         start_us, end_us = self._periods[job.id]
         end_us = min(end_us, self._view.next_us(job.id) or end_us)
-        known = {
-            dates.position_of(work.fire_us, work.original_us)
-            for work in records.values()
-            if work.cause.has_fire_time
-        }
+        known = self._recorded_positions(job)
         for change, following in pairwise(self.schedules.changes[job.id]):
             after_us, last_us = max(change.at_us, start_us - 1), min(following.at_us, end_us - 1)
             if after_us >= last_us:
@@ -216,12 +211,17 @@ class PastWork:
                 was_scheduled = former.count(first_us - 1, min(next_us - 1, following.at_us))
                 if position not in known and not was_scheduled:
                     known.add(position)
-                    work = unscheduled_work(
-                        job.id, fire_us, fire_us, "the job had another schedule"
-                    )
-                    moved_from = 0 if original_us == fire_us else original_us
-                    work = structs.replace(work.at(fire_us), original_us=moved_from)
+                    gap = unscheduled_work(job.id, fire_us, fire_us, "the job had another schedule")
+                    work = _work_at(gap, fire_us, original_us)
                     records[work.key] = work
+
+    def _recorded_positions(self, job: Job) -> set[int]:
+        """Return the positions of the periods that have a record."""
+        return {
+            job.dates.position_of(work.fire_us, work.original_us)
+            for work in self._records[job.id].values()
+            if work.cause.has_fire_time
+        }
 
     def _add_fire_times(self, period: WorkRecord, spec: JobSpec, most: int | None = None) -> None:
         """Add those fire times of a range that have no record of their own.
@@ -250,8 +250,7 @@ class PastWork:
         recorded = [work for work in records.values() if work.cause.has_fire_time]
         originals = {work.original_us or work.fire_us for work in recorded}
         if job.spec.covers:  # a period has one piece of work, whatever its time was
-            position_of = job.dates.position_of
-            known = {position_of(work.fire_us, work.original_us) for work in recorded}
+            position_of, known = job.dates.position_of, self._recorded_positions(job)
             fires = [
                 at
                 for at in fires
@@ -267,9 +266,7 @@ class PastWork:
         for fire_us in fires:
             original_us = self._view.original_time(job, fire_us) if is_current else fire_us
             if original_us not in originals:
-                work = structs.replace(
-                    period.at(fire_us), original_us=0 if original_us == fire_us else original_us
-                )
+                work = _work_at(period, fire_us, original_us)
                 records.setdefault(work.key, work)
 
     def _count(self, amount: int) -> None:
@@ -280,3 +277,9 @@ class PastWork:
 
     def _query(self, name: str, **parameters: Any) -> list[Any]:
         return fetch_all(self._history, sql(name), parameters)
+
+
+def _work_at(period: WorkRecord, fire_us: Instant, original_us: Instant) -> WorkRecord:
+    """Return the work of one fire time of a range, which a calendar may have moved."""
+    moved_from_us = 0 if original_us == fire_us else original_us
+    return structs.replace(period.at(fire_us), original_us=moved_from_us)

@@ -74,3 +74,12 @@ def test_why_shows_the_date_of_a_fire_time(run, nights):
     assert "(for 2027-03-19)" in run("job", "why", "extract", "2027-03-20T02:00:00Z").stdout
     assert "(for " not in run("job", "why", "extract", "2027-03-12T05:00:00Z").stdout
     assert "(for " not in run("job", "why", "plain").stdout
+
+
+async def test_earlier_runs_keep_their_dates_when_covers_is_removed(pipeline):
+    await pipeline.add_periods("extract", "0 2 * * *", covers="previous-day")
+    pipeline.run_until("11 09:00")
+    await pipeline.edit("extract", covers=None)
+    pipeline.run_until("12 09:00")
+    runs = (await pipeline.call("jobs/default/extract/executions"))["executions"]
+    assert [run["date"] for run in runs] == ["2027-03-12", "2027-03-10"]
