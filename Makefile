@@ -50,11 +50,10 @@ $(STAMP): uv.lock pyproject.toml
 	@$(PY) -m uv sync --frozen --inexact --compile-bytecode
 	@touch $@
 
-# Streamlit requires pydeck (50 MB) only for maps, and the console has none. Nor does it need uv.
+# Streamlit requires pydeck (50 MB) only for maps, and the console has none.
 $(EXTRAS_STAMP): uv.lock pyproject.toml
 	$(prepare_venv)
 	@$(PY) -m uv sync --frozen --inexact --no-dev --no-install-package pydeck $(RUN_EXTRAS:%=--extra %)
-	@test -e $(STAMP) || $(PY) -m pip uninstall --quiet --quiet --yes uv
 	@touch $@
 
 define require_test_python

@@ -29,6 +29,14 @@ _PAGE: Final = 1_000
 _DOCUMENT_INDEX: Final = re.compile(r"documents\[(\d+)\](\.?)")
 
 
+def pack_code(client: ApiClient, entries: Sequence[FileDocument], *, dry_run: bool) -> None:
+    """Replace each folder that a job names as its `code` with the hash of the packed folder."""
+    if any(isinstance(entry.document.get("code"), str) for entry in entries):
+        from app.cli.code import pack_folders  # slow to import
+
+        pack_folders(client, entries, dry_run=dry_run)
+
+
 def apply_all(
     client: ApiClient,
     entries: Sequence[FileDocument],
@@ -44,6 +52,7 @@ def apply_all(
         ApiError: a document is invalid, and nothing was written. Or the cluster refused a write,
             and a notice says how far the command got.
     """
+    pack_code(client, entries, dry_run=dry_run)
     try:
         results = _check_all(client, entries, detail)
     except ApiError as error:

@@ -18,10 +18,15 @@ SUFFIXES: Final = (".yaml", ".yml", ".json")
 
 
 class FileDocument(NamedTuple):
-    """A document, and the file and position that it was read from."""
+    """A document, and the file and position that it was read from.
+
+    Attributes:
+        folder: the folder to which the document's paths are relative.
+    """
 
     document: dict[str, Any]
     location: str
+    folder: Path = Path()
 
 
 def is_job(document: Mapping[str, Any]) -> bool:
@@ -60,7 +65,7 @@ def read_files(
                 raise InvalidDocument([Problem(location, reason, "leave out -n")])
             if "namespace" not in document and (home := home_namespace(document.get("kind", ""))):
                 document["namespace"] = home
-            entries.append(FileDocument(document, location))
+            entries.append(FileDocument(document, location, path.parent))
     return entries if kind in ("", "job") else _last_definitions(entries)
 
 
@@ -137,11 +142,11 @@ def read_jobs(path: Path, namespace: str | None = None) -> list[FileDocument]:
     Raises:
         InvalidDocument: the file cannot be read, or defines a job twice.
     """
-    documents = [entry.document for entry in read_files([path], namespace, "job")]
-    for document in documents:
-        del document["kind"]
-    reject_duplicate_jobs(documents)
-    return [FileDocument(document, reference(document)) for document in documents]
+    entries = read_files([path], namespace, "job")
+    for entry in entries:
+        del entry.document["kind"]
+    reject_duplicate_jobs(entry.document for entry in entries)
+    return [entry._replace(location=reference(entry.document)) for entry in entries]
 
 
 def reject_duplicate_jobs(jobs: Iterable[Mapping[str, Any]]) -> None:

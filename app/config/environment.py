@@ -37,6 +37,12 @@ def _client_key() -> str | None:
         raise InvalidDocument([Problem(KEY_FILE, reason, hint)]) from None
 
 
+def key_files() -> list[Path]:
+    """Return the files with which this process authenticates to the nodes."""
+    names = (KEY_FILE, "CHRONOS_CLIENT_CERT", "CHRONOS_CLIENT_KEY")
+    return [Path(os.environ[name]) for name in names if os.environ.get(name)]
+
+
 def machine_name() -> str:
     """Return the host name in a form that is valid as the name of a node or a worker."""
     return re.sub(r"[^A-Za-z0-9._-]+", "-", os.uname().nodename).strip("-.") or "worker"

@@ -23,6 +23,7 @@ from engine.dispatch.outbox import Outbox
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
+from engine.files.store import ContentStore
 from engine.logs.store import COMPARED_RUNS, FOLDER, LogId, LogStore
 from engine.model.runs.execution import AttemptResult
 
@@ -55,6 +56,8 @@ class Dispatch:
             config.history.logs.disk_max,
         )
         self.logs.successes_of = partial(_successful_logs, replication)
+        self.contents = ContentStore(config.cluster.data_dir, replication.machine_clock)
+        self.logs.other_space = self.contents.used
         self.opener = CredentialResolver(
             view,
             replication.keyring,
@@ -83,6 +86,7 @@ class Dispatch:
             alone=replication.is_alone,
             leases=leases,
             egress_of=self._resolver.egress_of,
+            files=hooks.find_cluster_files,
         )
         self.worker = Worker(
             limits=worker_limits(config, targets_max, self.logs),

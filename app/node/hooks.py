@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from app.writes.jobs import CheckJobs, FindSecretHolders, JobWrite
+from app.writes.jobs import CheckJobs, FindSecretHolders, JobWrite, StoreCode, refuse_code
 from app.writes.resources import CheckHolds, Confirm
 from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
+from engine.dispatch.protocols.command import ClusterFiles
 from engine.history.readable import Readable
 from engine.model.jobs.job import Document, Job, JobSpec, SecretHolder
 from engine.model.kinds import ValidatedResource
@@ -26,6 +27,9 @@ class NodeHooks:
         protocols: dispatcher factories, by protocol name.
         job_checks: validate jobs before they are saved. They may block.
         secret_holders: determines who has entered the secrets of a job from a template.
+        store_code: puts the code of jobs on a majority of the nodes before they are saved.
+        cluster_files: returns the node's access to code and files, which it creates on first use.
+        make_room: deletes the code and files that are older than the logs that must go. It blocks.
         resource_checks: check that what resources need outside the Raft log exists.
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
@@ -43,6 +47,9 @@ class NodeHooks:
         self.protocols: dict[str, MakeDispatcher] = {}
         self.job_checks: list[CheckJobs] = []
         self.secret_holders: FindSecretHolders = lambda _: None
+        self.store_code: StoreCode = refuse_code
+        self.cluster_files: Callable[[], ClusterFiles | None] = lambda: None
+        self.make_room: Callable[[], None] = lambda: None
         self.resource_checks: list[Confirm] = []
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}
@@ -70,6 +77,12 @@ class NodeHooks:
 
     def find_secret_holders(self, write: JobWrite) -> tuple[SecretHolder, ...] | None:
         return self.secret_holders(write)
+
+    async def store_code_of(self, spec: JobSpec, before: JobSpec | None) -> None:
+        await self.store_code(spec, before)
+
+    def find_cluster_files(self) -> ClusterFiles | None:
+        return self.cluster_files()
 
     async def check_resources(self, documents: Sequence[ValidatedResource]) -> None:
         for check in self.resource_checks:

@@ -233,6 +233,7 @@ class Node:
             on_forbidden=on_forbidden(replication.attempts.note),
             check_jobs=self._hooks.check_jobs,
             secret_holders=self._hooks.find_secret_holders,
+            store_code=self._hooks.store_code_of,
             confirm=self._hooks.check_resources,
             check_holds=self._hooks.check_holds,
         )

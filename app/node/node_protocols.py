@@ -11,7 +11,7 @@ from app.config.node import Config
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.dispatcher import MakeDispatcher, dispatcher_with_options
 from engine.dispatch.http.preconnect import EgressOf
-from engine.dispatch.protocols.command import CommandDispatcher
+from engine.dispatch.protocols.command import ClusterFiles, CommandDispatcher
 from engine.dispatch.protocols.http import HttpDispatcher
 
 PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "kubernetes", "lambda")
@@ -24,6 +24,7 @@ def node_dispatcher_factories(
     alone: Callable[[], bool],
     leases: CommandLeases,
     egress_of: EgressOf,
+    files: Callable[[], ClusterFiles | None],
 ) -> Mapping[str, MakeDispatcher]:
     """Return the dispatcher factories that depend on this node, by protocol name.
 
@@ -32,10 +33,13 @@ def node_dispatcher_factories(
         alone: returns whether the node has no peers.
         leases: the leases of the commands that run on this node.
         egress_of: returns the hosts that a job may call.
+        files: returns the node's access to code and files.
     """
     http = http_settings(config)
     return {
-        "command": partial(CommandDispatcher, settings=command_settings(config), leases=leases),
+        "command": partial(
+            CommandDispatcher, settings=command_settings(config), leases=leases, files=files
+        ),
         "container": dispatcher_with_options(
             "container",
             socket=config.dispatcher.containers.socket,

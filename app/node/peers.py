@@ -8,7 +8,8 @@ authority.
 from __future__ import annotations
 
 import ssl
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager
 from typing import Any, Final
 
 from engine.core.certificates import TlsFiles, accepts_own_certificate, pinned_client_context
@@ -53,6 +54,20 @@ async def request_peer(
             if response.status_code != httpx.codes.FORBIDDEN:
                 break
     return response
+
+
+@asynccontextmanager
+async def stream_from_peer(
+    url: str, tokens: Sequence[str], path: str, *, timeout_s: float
+) -> AsyncIterator[httpx.Response]:
+    """Like `request_peer` with GET, but provide the response before its body has been read."""
+    async with httpx.AsyncClient(timeout=timeout_s, **peer_client_options(url)) as client:
+        for token in tokens:
+            async with client.stream("GET", url + path, headers={PEER_HEADER: token}) as response:
+                if response.status_code != httpx.codes.FORBIDDEN:
+                    yield response
+                    return
+    raise httpx.RequestError("the node accepts none of this node's peer tokens")
 
 
 class Peers:

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from app.node.keyring import Keyring
 from app.writes.executions import Executions, FindContexts, FindExecution, FindWork
 from app.writes.fire_times import FireTimes
-from app.writes.jobs import CheckJobs, FindSecretHolders, Jobs
+from app.writes.jobs import CheckJobs, FindSecretHolders, Jobs, StoreCode, refuse_code
 from app.writes.level import ClusterLevel
 from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
@@ -72,6 +72,7 @@ class Gate:
         on_forbidden: OnForbidden = lambda *_: None,
         check_jobs: CheckJobs = lambda _: None,
         secret_holders: FindSecretHolders = lambda _: None,
+        store_code: StoreCode = refuse_code,
         confirm: Confirm = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
         find_history: FindHistory = lambda _: ResourceHistory([], None),
@@ -96,6 +97,7 @@ class Gate:
             defaults or Defaults(),
             check_jobs,
             secret_holders,
+            store_code,
         )
         self.versions = Versions(self.jobs, view, find_version, find_history)
         self.executions = Executions(

@@ -43,6 +43,10 @@ class JobParser:
         if spec.schedule_seed and not self._level.rules.knows_machines:
             warn(spec, Problem("schedule_seed", "gets new fire times", "upgrade all nodes first"))
             spec = structs.replace(spec, schedule_seed="")
+        if spec.code and (spec.region_config or self._view.locator.is_shared(spec)):
+            reason = "stays in this cluster, so the job cannot be shared with other regions"
+            hint = "remove region_config, and exclude the job from placement rules"
+            raise InvalidDocument([Problem("code", reason, hint)])
         if spec.as_cron or spec.mail_output:
             self.warn_about_machine(spec)
         for problem in surprising_fields(document, spec, stored):

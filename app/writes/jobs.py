@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -68,6 +68,14 @@ FindSecretHolders = Callable[[JobWrite], tuple[SecretHolder, ...] | None]
 """Function that returns a job's secret holders if a write changes them. It may block."""
 
 
+StoreCode = Callable[[JobSpec, JobSpec | None], Awaitable[None]]
+"""Function that makes a job's code durable, given its new and its stored spec, or raises."""
+
+
+async def refuse_code(spec: JobSpec, before: JobSpec | None) -> None:
+    raise InvalidDocument([Problem("code", "this node cannot store code", "remove it")])
+
+
 class ReplicatedJobData(NamedTuple):
     """The data, other than its document, that a job shares with its copies in other regions."""
 
@@ -91,6 +99,7 @@ class Jobs:
         defaults: the values for fields that a job's document omits.
         check: validates jobs with plugins. Do not call it in a thread that others wait for.
         secret_holders: determines who has entered the secrets of a job from a template.
+        store_code: is awaited before a version with new code is proposed.
     """
 
     def __init__(
@@ -104,6 +113,7 @@ class Jobs:
         defaults: Defaults,
         check: CheckJobs = lambda _: None,
         secret_holders: FindSecretHolders = lambda _: None,
+        store_code: StoreCode = refuse_code,
     ):
         self._proposer = proposer
         self._view = view
@@ -116,6 +126,7 @@ class Jobs:
         self._parser = JobParser(view, level, defaults)
         self._check = check
         self._secret_holders = secret_holders
+        self._store_code = store_code
 
     async def create(
         self,
@@ -153,6 +164,10 @@ class Jobs:
         if dry_run:
             command = await asyncio.to_thread(create)
             return [self._preview(new, actor) for new in command.jobs]
+        if any(isinstance(document, Mapping) and document.get("code") for document in documents):
+            specs = (new.spec for new in (await asyncio.to_thread(create)).jobs)
+            for spec in {(spec.namespace, spec.code): spec for spec in specs if spec.code}.values():
+                await self._store_code(spec, None)
         ids = await self._proposer.decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
 
@@ -267,6 +282,8 @@ class Jobs:
             if holders is not None:
                 preview = structs.replace(preview, secret_holders=holders)
             return preview if spec == job.spec else with_review(preview, review, actor)
+        if spec.code and (spec.namespace, spec.code) != (job.namespace, job.spec.code):
+            await self._store_code(spec, job.spec)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted

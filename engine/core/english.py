@@ -36,3 +36,15 @@ def abridged_list(names: Sequence[str], shown_max: int) -> str:
     """
     more = f" and {len(names) - shown_max} more" if len(names) > shown_max else ""
     return ", ".join(names[:shown_max]) + more
+
+
+def file_size(count: int) -> str:
+    """Return a number of bytes as people read it.
+
+    >>> file_size(512), file_size(38_400), file_size(1_250_000_000)
+    ('512 bytes', '38 kB', '1.2 GB')
+    """
+    for size, unit in ((10**9, "GB"), (10**6, "MB"), (10**3, "kB")):
+        if count >= size:
+            return f"{count / size:.{1 if count < 10 * size else 0}f} {unit}"
+    return counted(count, "byte")

@@ -81,6 +81,7 @@ _ROWS: Final = {
     "run_context_parts": "{runs}",
     "attempt_reports": "{runs}",
     "run_metrics": "{runs}",
+    "run_files": "{runs}",
     "events": "{runs}",
     "journal": "{shared_runs}",
     "undelivered": "{runs}",

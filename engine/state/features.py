@@ -56,6 +56,7 @@ _FIELD_LEVELS: Final = {
     "follows_upstream": 7,
     "inherits_covers": 7,
     "latest_only": 7,
+    "code": 7,
     "compatibility": 7,
 }
 """The log format level that introduced each job field. Default values need no level."""

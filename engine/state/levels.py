@@ -146,6 +146,7 @@ class Rules:
         self.shares_machine_settings: Final = level >= 7
         self.shows_behavior_in_documents: Final = level >= 7
         self.splits_cold_logs: Final = level >= 7
+        self.stores_files: Final = level >= 7
 
 
 @cache

@@ -28,8 +28,9 @@ EXCLUDED_PATHS: Final = re.compile(
     r"/(ping|hooks|chat|echo|live|ready)\b"
     r"|/api/v1/(workers|heartbeats)/"
     r"|/api/v1/executions/{execution_id}/(complete|heartbeat|log)$"
+    r"|/(files|code)/download$"
 )
-"""Paths used by targets, workers, chat services and probes, which the SDK omits."""
+"""Paths used by targets, workers, chat services and probes, and those that return no JSON."""
 COMMON_KIND_PATHS: Final = re.compile(r"/-/(versions|versions/{number}|rollback/{number})$")
 CLIENT_MANAGED_PARAMETERS: Final = frozenset({"consistency", "cursor", "idempotency-key"})
 """Parameters that the client sets itself."""

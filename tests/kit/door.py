@@ -46,6 +46,7 @@ from engine.core.version import LEVEL, VERSION
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
+from engine.files.store import ContentStore
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
@@ -162,6 +163,7 @@ class Door:
             on_forbidden=on_forbidden(self.attempts.note),
             check_jobs=hooks.check_jobs,
             secret_holders=hooks.find_secret_holders,
+            store_code=hooks.store_code_of,
             confirm=hooks.check_resources,
             check_holds=hooks.check_holds,
         )
@@ -216,6 +218,7 @@ class Door:
                 vaults=self.vaults,
                 opener=opener,
                 logs=run_logs.LogStore(cluster.data_dir / run_logs.FOLDER, self.clock),
+                contents=ContentStore(cluster.data_dir, self.clock),
                 feed=SimpleNamespace(),
                 worker=SimpleNamespace(in_flight=0, is_queued=lambda _: False),
                 create_worker=self._make_worker,

@@ -565,6 +565,18 @@ OTHER_TESTS = {
     "REPAIR_WORK": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "REPAIR_HISTORY": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "REDACTED_RUNS": ("features/audit/test_redaction_api.py", "test_too_many_runs_are_refused"),
+    **dict.fromkeys(
+        ("CODE_FILES", "CODE_SIZE"),
+        ("property/test_code_archives.py", "test_an_archive_beyond_a_limit_is_refused"),
+    ),
+    **dict.fromkeys(
+        ("RUN_FILES", "RUN_FILES_SIZE"),
+        (
+            "engine/dispatch/commands/test_result_files.py",
+            "test_files_beyond_the_limits_are_withheld",
+        ),
+    ),
+    "CONTENT_PIECE": ("features/files/test_api.py", "test_a_piece_that_is_too_large_is_refused"),
     "OUTPUT_FILE": OUTPUT_FILE_TEST,
     "REPORTED_VALUES": OUTPUT_FILE_TEST,
     "CSV_COLUMNS": ("limits/test_without_node.py", "test_the_columns_of_a_csv_file"),

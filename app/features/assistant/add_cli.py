@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+from collections.abc import Iterable
 from typing import Annotated, Any
+from urllib.parse import urlsplit
 
 import typer
 
+from app.cli.apply import pack_code
+from app.cli.command_warnings import command_warnings
+from app.cli.documents import FileDocument
 from app.cli.home import home_namespace
 from app.cli.local_host import local_host
 from app.cli.options import DryRun
@@ -42,6 +48,17 @@ def add(
     directory: Annotated[
         str, typer.Option(help="Run the command here, instead of in its user's home.")
     ] = "",
+    code: Annotated[
+        str,
+        typer.Option(help="Bring this folder and its Python packages, and run the command there."),
+    ] = "",
+    env: Annotated[
+        list[str] | None,
+        typer.Option("--env", "-e", metavar="NAME=VALUE", help="Set a variable for the command."),
+    ] = None,
+    retries: Annotated[
+        int | None, typer.Option(min=0, help="Repeat a failed run up to this many times.")
+    ] = None,
     mail_to: Annotated[
         str, typer.Option(help="Mail what the command prints to these addresses.")
     ] = "",
@@ -56,7 +73,9 @@ def add(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Create and enable a job that runs a command or calls a URL."""
-    if bool(command) == bool(url) or (url and (host or user or directory or mail_to)):
+    if bool(command) == bool(url) or (
+        url and (host or user or directory or mail_to or code or env)
+    ):
         refuse("give either --url, or a command after -- with its options", WRONG_USAGE)
     if not (zone := timezone or timezone_variable() or machine_timezone()):
         refuse("the local time zone is unknown; name it with --timezone", WRONG_USAGE)
@@ -69,12 +88,15 @@ def add(
         "host": host,
         "timeout": timeout,
         "mail_output": mail_to,
+        "code": code,
+        "retry_policy": None if retries is None else {"max_attempts": retries + 1},
     }
     if command:
         run = shlex.join(command) if len(command) > 1 else command[0]
+        directory = directory and os.path.abspath(os.path.expanduser(directory))
+        variables = _variables(env or ())
         fields["command"] = {"run": run, "user": user, "directory": directory}
-        if not directory and any(word.startswith(("./", "../")) for word in run.split()[:2]):
-            print_warning("the command starts in its user's home; set another with --directory")
+        fields["command"] |= {"env": variables} if variables else {}
     with connected(context) as client:
         if command and not host:
             fields["host"] = host = local_host(client)
@@ -82,15 +104,31 @@ def add(
                 print_notice(
                     "the command runs on whichever node leads; to choose a worker, add --host"
                 )
+        if command and not code:
+            is_here = host == local_host(client) if host else _is_local(client.url)
+            for warning in command_warnings(run, directory, variables, is_here=is_here):
+                print_warning(warning)
         document: Any = {
             key: value for key, value in (fields | _timing(schedule, zone)).items() if value
         }
+        pack_code(client, [FileDocument(document, "--code")], dry_run=dry_run)
         job: Any = client.jobs.create(document, dry_run=dry_run)
         timing: Any = job if dry_run else client.jobs.next_fires(job["id"], count=1)
     verb = "would be added" if dry_run else "added"
     verb += f" on {host or 'the leader'}" if command else ""
     lines = [f"{job['namespace']}/{job['name']} {verb}: {timing['words']}"]
     show(job, output, lines + [f"next run: {fire['local']}" for fire in timing["next"][:1]])
+
+
+def _variables(assignments: Iterable[str]) -> dict[str, str]:
+    pairs = [assignment.partition("=") for assignment in assignments]
+    if not all(equals for _, equals, _ in pairs):
+        refuse("--env: write each variable as NAME=VALUE", WRONG_USAGE)
+    return {name: value for name, _, value in pairs}
+
+
+def _is_local(url: str) -> bool:
+    return urlsplit(url).hostname in ("127.0.0.1", "::1", "localhost")
 
 
 def _timing(text: str, zone: str) -> dict[str, str]:

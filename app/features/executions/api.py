@@ -43,6 +43,7 @@ from app.features.executions.queries import (
 from app.features.executions.rerun_schemas import FieldChanged, ReplayLink
 from app.features.executions.schemas import (
     CancelledExecution,
+    CodeReference,
     ExecutionDetail,
     Executions,
     Progress,
@@ -59,12 +60,14 @@ from engine.core.errors import NotReady, Problem
 from engine.history.queries.job_patterns import usual_duration_ms
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import run_of
+from engine.model.jobs.code import code_document
 from engine.model.jobs.job import Document
 from engine.model.runs.change import differences
 from engine.model.runs.execution import Status
 from engine.model.runs.execution_document import execution_document
 from engine.model.runs.sealed import shown_inputs
 from engine.model.runs.trace_context import TRACEPARENT
+from engine.model.workflows.workflow import workflow_id
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -224,6 +227,8 @@ async def _with_related_runs(services: Services, execution: ExecutionDetail) -> 
     step_of = await _step_of(services, execution)
     root = await _root_run(services, step_of["run_id"]) if step_of else ""
     trace = services.context.hooks.trace_url(execution, root)
+    if code := await _code(services, execution):
+        execution = execution | {"code": code}
     return execution | {
         "replays": replays[:REPLAYS_MAX],
         "differences": request_changes,
@@ -232,6 +237,17 @@ async def _with_related_runs(services: Services, execution: ExecutionDetail) -> 
         "context": await _context(services, identity),
         "progress": await _progress(services, identity),
     }
+
+
+async def _code(services: Services, execution: ExecutionDetail) -> CodeReference | None:
+    """Return the code of the version that a command or a workflow ran with."""
+    if not (execution["request"] and execution["request"]["method"] in ("RUN", "STEPS")):
+        return None
+    job_id, number = workflow_id(execution["job_id"]), execution["job_version"]
+    if (job := services.view.job(job_id)) and job.version == number:
+        return cast("CodeReference | None", job.spec.code and code_document(job.spec.code))
+    version = await run_in_threadpool(services.queries.version, job_id, number)
+    return cast("CodeReference | None", version and version["config"].get("code"))
 
 
 async def _context(services: Services, identity: str) -> RunContext | None:

@@ -24,6 +24,7 @@ from app.cli.output import Output, OutputOption, duration_words, fields, rows, s
 from app.cli.session import connected, for_each
 from app.cli.times import TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
+from app.client.code_words import code_words
 from app.client.run_summary import (
     answer_words,
     date_words,
@@ -113,6 +114,8 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
     if progress := execution.get("progress"):
         ends = f", ends about {progress['ends_at']}" if progress["ends_at"] else ""
         plain["progress"] = f"{progress_words(progress)}{ends}"
+    if code := execution.get("code"):
+        plain["code"] = code_words(code).removeprefix("code ")
     if cause := execution.get("cause_line"):
         plain["cause"] = cause
     if (cpu_ms := execution.get("cpu_ms")) is not None:

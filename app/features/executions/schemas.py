@@ -176,6 +176,17 @@ class MarkDoneRequest(ApiModel):
     """Why the run is done. The audit log records it."""
 
 
+class CodeReference(ResponseModel):
+    """Identifies packed code."""
+
+    digest: str
+    """The SHA-256 hash of the archive."""
+    commit: NotRequired[str]
+    """The Git commit at which this code was first applied."""
+    dirty: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether the folder had changes that were not in that commit."""
+
+
 class ExecutionDetail(Execution):
     """A run with its attempts and their recorded steps."""
 
@@ -183,6 +194,8 @@ class ExecutionDetail(Execution):
     metrics: NotRequired[dict[str, float]]
     """The numbers that the last attempt of a finished run reported, by name."""
     context: NotRequired[RunContext | None]
+    code: NotRequired[CodeReference]
+    """The code of the job's version that ran, if it has any."""
     attempts_missing: NotRequired[Annotated[str, Field(default="")]]
     """The reason why some of the run's attempts cannot be read, if any."""
     differences: NotRequired[Annotated[list[FieldChanged], Field(default=[])]]

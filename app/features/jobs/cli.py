@@ -146,10 +146,11 @@ def create(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Create the jobs defined in a file. Either all are created or none."""
-    from app.cli.apply import check_new, jobs_of
+    from app.cli.apply import check_new, jobs_of, pack_code
 
     with connected(context) as client:
         entries = read_jobs(file, namespace)
+        pack_code(client, entries, dry_run=dry_run)
         if dry_run:
             checked = check_new(client, entries)
             show(checked, output, (f"{reference(job)} would be created" for job in checked))

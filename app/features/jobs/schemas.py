@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel, renamed
-from app.features.executions.schemas import Status
+from app.features.executions.schemas import CodeReference, Status
 from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
 from engine.model.jobs.compatibility import Behavior
@@ -225,6 +225,10 @@ class JobDocument(ResponseModel):
     separate_streams: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether the log of a shell command tells standard error from standard output. Lines that it
     writes to both at the same moment can then change places.
+    """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of their
+    folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
     keep_log: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether to store the log of a command that has `output: 0`."""

@@ -12,7 +12,8 @@ if TYPE_CHECKING:
 
 def _has_logs(node: NodeContext) -> bool:
     reports = node.tasks.reports.values()
-    return node.dispatch.logs.is_in_use or any(report.has_logs for report in reports)
+    is_in_use = node.dispatch.logs.is_in_use or node.dispatch.contents.is_in_use
+    return is_in_use or any(report.has_logs for report in reports)
 
 
 FEATURE = Feature(

@@ -21,7 +21,7 @@ _PERIOD_TESTS: Final = {
         ("executions", "runs", "named_runs", "step_runs", "work", "workflow_steps"), _ENDED
     ),
     **dict.fromkeys(
-        ("attempts", "attempt_reports", "steps", "run_metrics", "run_contexts"),
+        ("attempts", "attempt_reports", "steps", "run_metrics", "run_files", "run_contexts"),
         f"execution_id IN (SELECT id FROM executions WHERE {_ENDED})",  # noqa: S608  # a constant
     ),
     **dict.fromkeys(("anomalies", "findings"), "last_at >= {since} AND first_at < {until}"),

@@ -14,7 +14,7 @@ from typing import Annotated, Any, Final
 import typer
 from pydantic import TypeAdapter
 
-from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed
+from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed, pack_code
 from app.cli.conventions import qualified
 from app.cli.differences import difference
 from app.cli.documents import FileDocument, is_job, read_files, reference
@@ -109,6 +109,7 @@ def apply(
         raise typer.BadParameter("needs --prune", param_hint="--host")
     with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
         entries = _read(file, namespace, secrets)
+        pack_code(client, entries, dry_run=dry_run)
         surplus = _surplus_jobs(client, entries, host) if prune else []
         if surplus and not (dry_run or yes):
             print_notice("\n  ".join(["these jobs are not in the documents:", *surplus]))

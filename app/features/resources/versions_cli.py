@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Annotated, Any
 
 import typer
@@ -12,6 +12,8 @@ from app.cli.documents import job_ref
 from app.cli.listing import ListFormat, Listing, list_command
 from app.cli.output import write
 from app.cli.session import connected
+from app.client.code_words import code_change_lines
+from app.client.errors import ApiError
 from app.features.resources.cli import Kind, Ref
 from app.features.resources.stored import JOB, versioned_plural_of
 
@@ -33,8 +35,18 @@ def history(
     page = listing.client.request("GET", f"{_versions_root(plural, ref)}/versions")
     columns = ["version", "created_at", "created_by", "comment", *["fields"] * (plural not in JOB)]
 
+    def code_changes(before: int, after: int) -> Iterable[str]:
+        path = f"{_versions_root(plural, ref)}/code/changes"
+        try:
+            changes = listing.client.request(
+                "GET", path, {"from_version": before, "to_version": after}
+            )
+        except ApiError as error:
+            return [f"the code cannot be compared: {error.message}"]
+        return code_change_lines(changes)
+
     def patches(shown: list[Any]) -> Iterator[str]:
-        return _patches(f"{kind} {ref}", page["versions"], len(shown))
+        return _patches(f"{kind} {ref}", page["versions"], len(shown), code_changes)
 
     listing.show(page, "versions", patches if patch else columns, as_object=True)
     if listing.output is ListFormat.TABLE and not patch and (deletion := page.get("deleted")):
@@ -48,7 +60,12 @@ def _versions_root(plural: str, ref: str) -> str:
     return f"/api/v1/jobs/{job_ref(ref)}" if plural in JOB else f"/api/v1/{plural}/{ref}/-"
 
 
-def _patches(name: str, versions: Sequence[dict[str, Any]], most: int) -> Iterator[str]:
+def _patches(
+    name: str,
+    versions: Sequence[dict[str, Any]],
+    most: int,
+    code_changes: Callable[[int, int], Iterable[str]],
+) -> Iterator[str]:
     """Yield the diff between each version and its predecessor, newest first."""
     for version, before in zip(versions[:most], [*versions[1:], None], strict=False):
         yield f"version {version['version']}, {version['created_at']} by {version['created_by']}"
@@ -59,6 +76,8 @@ def _patches(name: str, versions: Sequence[dict[str, Any]], most: int) -> Iterat
             f"version {version['version']}",
         )
         yield from difference(name, before and before["config"], version["config"], sides)
+        if before and before["config"].get("code") != version["config"].get("code"):
+            yield from code_changes(before["version"], version["version"])
         yield ""
 
 

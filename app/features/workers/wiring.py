@@ -28,4 +28,5 @@ def worker_service(node: NodeContext) -> WorkerService:
         dispatch.opener.secret,
         append_to_log,
         dispatch.logs,
+        node.hooks.find_cluster_files,
     )

@@ -33,7 +33,7 @@ from engine.core.waiting import wait_for_event
 from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
-from engine.dispatch.protocols.command import result_of_run
+from engine.dispatch.protocols.command import ClusterFiles, result_of_run
 from engine.dispatch.response_capture import with_capture
 from engine.dispatch.secrets.substitution import (
     OpenSecret,
@@ -73,6 +73,7 @@ USE_SECRET_PERMISSION: Final = "secret:use"
 OUTDATED_VERSIONS: Final = ("", "0.1.0")
 """Worker versions that do not support the full syntax of references in job fields."""
 VERSIONS_WITHOUT_LOGS: Final = (*OUTDATED_VERSIONS, "0.1.2")
+VERSIONS_WITHOUT_FILES: Final = (*VERSIONS_WITHOUT_LOGS, "0.1.3", "0.1.4")
 
 
 class WorkerService:
@@ -87,6 +88,7 @@ class WorkerService:
         open_secret: returns the secrets that commands refer to.
         append_to_log: receives the output of workers that do not upload logs.
         logs: the logs on this node, in which the patterns of metrics are searched.
+        files: returns this node's access to code and files.
     """
 
     def __init__(
@@ -97,7 +99,9 @@ class WorkerService:
         open_secret: OpenSecret,
         append_to_log: Callable[[Execution, str], Awaitable[None]] | None = None,
         logs: LogStore | None = None,
+        files: Callable[[], ClusterFiles | None] = lambda: None,
     ):
+        self._files = files
         self._logs = logs
         self._proposer = proposer
         self._view = view
@@ -272,9 +276,15 @@ class WorkerService:
         if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
             reason = "it uses syntax that an outdated worker would pass on incorrectly"
             raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
-        return await await_secrets(
+        order = await await_secrets(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
+        if job.spec.reads_upstream_files and (files := self._files()):
+            order = structs.replace(order, upstream=await files.upstream_of(request))
+        if worker and worker.version in VERSIONS_WITHOUT_FILES and (order.code or order.upstream):
+            reason = f"it needs code or files; upgrade the worker {name}"
+            raise Unsendable(reason, is_final=True)
+        return order
 
     def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:
         is_final = isinstance(error, Unsendable) and error.is_final
@@ -357,7 +367,10 @@ class WorkerService:
         order, started_us = order_of(request), execution.attempt_started_us
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
-        result = result_of_run(request, order, order.command, ended.ran, started_us, took_us)
+        ran = ended.ran
+        if ran.report.files and (files := self._files()):
+            ran = structs.replace(ran, report=await files.publish(job.namespace, ran.report))
+        result = result_of_run(request, order, order.command, ran, started_us, took_us)
         return await reported_result(self._view, request, result, self._logs)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:

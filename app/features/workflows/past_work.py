@@ -134,7 +134,8 @@ class PastWork:
 class PastRun:
     """A finished run of the workflow `job`, given its `row` in the history.
 
-    `graph` and `guarantee` are those of the version that ran, unless `has_definition` is false.
+    `graph`, `guarantee` and the hash `code` are those of the version that ran, unless
+    `has_definition` is false.
     """
 
     def __init__(self, history: Readable, queries: Queries, job: Job, row: Mapping[str, Any]):
@@ -144,10 +145,12 @@ class PastRun:
         self.work = PastWork(self.steps, records)
         self.context = contexts_of(history, [self.id]).get(self.id, RunContext())
         self.graph, self.guarantee = graph_of(job), str(job.spec.guarantee)
+        self.code = job.spec.code.digest if job.spec.code else ""
         self.has_definition = row["job_version"] == job.version
         version = None if self.has_definition else queries.version(job.id, row["job_version"])
         if version and (options := version["config"].get("dispatch", {}).get(WORKFLOW)):
             self.graph = Graph(WorkflowSteps.model_validate(options))
+            self.code = version["config"].get("code", {}).get("digest", "")
             self.guarantee, self.has_definition = version["config"]["guarantee"], True
 
     def redact_inputs(self, names: Collection[str]) -> None:

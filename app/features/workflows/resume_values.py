@@ -34,6 +34,7 @@ class ResumeValues:
         earlier: what the finished run gave its steps.
         now: what a run with `context` would give them, if it had the finished run's ID.
         with_new_id: the variables of `now` with another `run.id`.
+        has_new_code: whether the workflow's code is not the one that the finished run had.
     """
 
     def __init__(self, view: View, job: Job, past: PastRun, context: RunContext):
@@ -41,6 +42,7 @@ class ResumeValues:
         self.earlier = RunValues(past.graph, earlier_values(view, job, past))
         self.now = RunValues(graph_of(job), self._new_values(past.id))
         self.with_new_id = self._new_values(_NEW_RUN)
+        self.has_new_code = past.code != (job.spec.code.digest if job.spec.code else "")
 
     def _new_values(self, run: ExecutionId) -> dict[str, Any]:
         context = self._context

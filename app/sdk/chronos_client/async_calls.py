@@ -1333,6 +1333,13 @@ class AsyncExecutions(AsyncAsking):
         )
         return result
 
+    async def list_run_files(self, execution_id: str) -> types.RunFiles:
+        """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's
+        steps.
+        """
+        result: types.RunFiles = await self._asks("GET", f"/api/v1/executions/{execution_id}/files")
+        return result
+
     async def read_log_lines(
         self,
         execution_id: str,
@@ -2056,6 +2063,22 @@ class AsyncJobs(AsyncAsking):
         )
         return result
 
+    async def read_code_changes(
+        self, ref: str, *, from_version: int | None = None, to_version: int | None = None
+    ) -> types.CodeChanges:
+        """Compare the files and the packages of two versions of a job.
+
+        Args:
+            from_version: The version to compare with.
+            to_version: The version. By default, the current one.
+        """
+        result: types.CodeChanges = await self._asks(
+            "GET",
+            f"/api/v1/jobs/{job_ref(ref)}/code/changes",
+            {"from_version": from_version, "to_version": to_version},
+        )
+        return result
+
     async def apply_recommendations(
         self,
         ref: str,
@@ -2304,6 +2327,17 @@ class AsyncJobs(AsyncAsking):
     async def read_canary(self, ref: str) -> types.Canary:
         """Compare a job's canary with its previous version, using the runs since it started."""
         result: types.Canary = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/canary")
+        return result
+
+    async def read_code(self, ref: str, *, version: int | None = None) -> types.JobCode:
+        """List the files and the locked packages of a job's code.
+
+        Args:
+            version: The version. By default, the current one.
+        """
+        result: types.JobCode = await self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/code", {"version": version}
+        )
         return result
 
     async def read_copies(self, ref: str) -> types.BackupCopies:
@@ -4731,6 +4765,33 @@ class AsyncCalls(AsyncAsking):
     async def read_manual(self, name: str) -> types.ManualPage:
         """Return a page of the manual as Markdown."""
         result: types.ManualPage = await self._asks("GET", f"/api/v1/manual/{name}")
+        return result
+
+    async def upload_code(
+        self,
+        namespace: str,
+        digest: str,
+        document: bytes | str,
+        *,
+        size: int | None = None,
+        offset: int | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.ReceivedContent:
+        """Upload a piece of packed code: a tar archive of regular files, without compression.
+
+        Once one node has all pieces, a job of the namespace can name the hash as `code.digest`.
+
+        Args:
+            size: The size of the whole content, in bytes.
+            offset: The position of this piece, in bytes.
+        """
+        result: types.ReceivedContent = await self._asks(
+            "PUT",
+            f"/api/v1/code/{namespace}/{digest}",
+            {"size": size, "offset": offset},
+            document=document.encode() if isinstance(document, str) else document,
+            key=idempotency_key,
+        )
         return result
 
     async def health(self) -> types.Health:

@@ -252,6 +252,14 @@ class Client(Calls):
             for chunk in chunks:
                 yield from decoder.feed(chunk)
 
+    def read_file(self, execution_id: str, name: str) -> bytes:
+        """Return the content of a file that a run has left in `CHRONOS_FILES`.
+
+        `executions.list_run_files` lists the names.
+        """
+        path = f"/api/v1/executions/{execution_id}/files/download"
+        return self.send("GET", path, {"name": name}).content
+
     def stream_query(
         self, query: Mapping[str, Any], media_type: str
     ) -> Generator[bytes, None, None]:
@@ -418,6 +426,14 @@ class AsyncClient(AsyncCalls):
             async for chunk in chunks:
                 for batch in decoder.feed(chunk):
                     yield batch
+
+    async def read_file(self, execution_id: str, name: str) -> bytes:
+        """Return the content of a file that a run has left in `CHRONOS_FILES`.
+
+        `executions.list_run_files` lists the names.
+        """
+        path = f"/api/v1/executions/{execution_id}/files/download"
+        return (await self.send("GET", path, {"name": name})).content
 
     async def stream_query(
         self, query: Mapping[str, Any], media_type: str

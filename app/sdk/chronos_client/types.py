@@ -2125,6 +2125,41 @@ class ClusterStatus(TypedDict):
     """
 
 
+class CodeChanges(TypedDict):
+    """The differences between the code of two versions of a job."""
+
+    from_version: int
+    to_version: int
+    files: list[FileChange]
+    packages: list[PackageChange]
+
+
+class CodeFile(TypedDict):
+    """A file of a job's code."""
+
+    name: str
+    size_bytes: int
+
+
+class CodeReference(TypedDict):
+    """Identifies packed code."""
+
+    digest: str
+    """The SHA-256 hash of the archive."""
+    commit: NotRequired[str]
+    """The Git commit at which this code was first applied."""
+    dirty: NotRequired[bool]
+    """Whether the folder had changes that were not in that commit."""
+
+
+class CodeReferencePatch(TypedDict):
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
+
+    digest: NotRequired[str | None]
+    commit: NotRequired[str | None]
+    dirty: NotRequired[bool | None]
+
+
 class Command(TypedDict):
     """Options for a shell command: what to run, where, and with which restrictions."""
 
@@ -3240,6 +3275,10 @@ class EditedJob(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -3604,6 +3643,8 @@ class ExecutionDetail(TypedDict):
     metrics: NotRequired[dict[str, float]]
     """The numbers that the last attempt of a finished run reported, by name."""
     context: NotRequired[RunContext | None]
+    code: NotRequired[CodeReference]
+    """The code of the job's version that ran, if it has any."""
     attempts_missing: NotRequired[str]
     """The reason why some of the run's attempts cannot be read, if any."""
     differences: NotRequired[list[FieldChanged]]
@@ -3947,6 +3988,15 @@ class FieldChanged(TypedDict):
     """Name of the field: url, method, headers, body, timeout, or a protocol option."""
     before: Any
     after: Any
+
+
+class FileChange(TypedDict):
+    """A file in which the code of two versions differs."""
+
+    name: str
+    change: Literal["added", "removed", "changed"]
+    diff: str
+    """The unified diff, or a line that says why there is none."""
 
 
 class Finding(TypedDict):
@@ -4773,6 +4823,10 @@ class Job(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -4843,6 +4897,21 @@ class Job(TypedDict):
     """The users whose changes wait for approval."""
     approved_by: NotRequired[str]
     """The user who approved the job's current definition."""
+
+
+class JobCode(TypedDict):
+    """The code of one version of a job."""
+
+    version: int
+    digest: str
+    """The SHA-256 hash of the packed code."""
+    commit: str | None
+    """The Git commit at which this code was first applied."""
+    dirty: bool
+    """Whether the folder had changes that were not in that commit."""
+    files: list[CodeFile]
+    packages: dict[str, str]
+    """The locked version of each Python package. Several are separated by commas."""
 
 
 class JobCost(TypedDict):
@@ -4968,6 +5037,10 @@ class JobDocument(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -5057,6 +5130,7 @@ class JobDocumentPatch(TypedDict):
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
+    code: NotRequired[CodeReferencePatch | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[
         list[
@@ -5197,6 +5271,10 @@ class JobOptions(TypedDict):
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
+    """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
@@ -5817,6 +5895,10 @@ class ListedJob(TypedDict):
     separate_streams: NotRequired[bool]
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
+    """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
     """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
@@ -6777,6 +6859,14 @@ class OwnedResources(TypedDict):
 
     resources: list[OwnedResource]
     total: int
+
+
+class PackageChange(TypedDict):
+    """A package in which the code of two versions differs."""
+
+    name: str
+    before: str | None
+    after: str | None
 
 
 class ParseResult(TypedDict):
@@ -7952,6 +8042,12 @@ class RateRequestPatch(TypedDict):
     discount: NotRequired[float | None]
     since: NotRequired[str | None]
     description: NotRequired[str | None]
+
+
+class ReceivedContent(TypedDict):
+    """How much of an upload a node has. The next piece starts there."""
+
+    received_bytes: int
 
 
 class ReceivedEvents(TypedDict):
@@ -9696,6 +9792,26 @@ class RunDifference(TypedDict):
     right: Any
     step: int | None
     """The number of the step at which the left run recorded the value."""
+
+
+class RunFile(TypedDict):
+    """A file that a run has left in `CHRONOS_FILES`."""
+
+    name: str
+    """Its path in that folder. For a workflow, the path begins with the step."""
+    size_bytes: int
+    digest: str | None
+    """The SHA-256 hash of its content, or null if it was withheld."""
+    problem: str | None
+    """Why the file was withheld."""
+    execution_id: str
+    """The run that wrote it, which for a workflow is the run of a step."""
+
+
+class RunFiles(TypedDict):
+    """The files of a run's last attempt, ordered by name."""
+
+    files: list[RunFile]
 
 
 class RunGroup(TypedDict):
@@ -12508,6 +12624,10 @@ class Workflow(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -12700,6 +12820,10 @@ class WorkflowDocument(TypedDict):
     """Whether the log of a shell command tells standard error from standard output. Lines that
     it writes to both at the same moment can then change places.
     """
+    code: NotRequired[CodeReference]
+    """The files and packages with which the job's commands run. In a file, write the path of
+    their folder, relative to that file: `chronosctl apply` packs it and sends its hash.
+    """
     keep_log: NotRequired[bool]
     """Whether to store the log of a command that has `output: 0`."""
     compatibility: NotRequired[
@@ -12807,6 +12931,7 @@ class WorkflowDocumentPatch(TypedDict):
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
+    code: NotRequired[CodeReferencePatch | None]
     keep_log: NotRequired[bool | None]
     compatibility: NotRequired[
         list[

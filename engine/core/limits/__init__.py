@@ -103,9 +103,14 @@ ASSISTANT_SENTENCE: Final = _request(2_000, CHARACTERS, "a job in words")
 CAPTURED_BODY: Final = _request(25 * MIB, BYTES, "a request to a request bin", code="TOO_LARGE")
 """The limit of GitHub, whose webhooks are the largest."""
 PLUGIN_MODULE: Final = _request(8 * MIB, BYTES, "a plugin's module", code="TOO_LARGE")
+CONTENT_PIECE: Final = _request(8 * MIB, BYTES, "one piece of code or of a file", code="TOO_LARGE")
 
 # Jobs and resources
 
+CODE_SIZE: Final = _document(
+    256 * MIB, BYTES, "a job's code", hint="list data and build products in .chronosignore"
+)
+CODE_FILES: Final = _document(20_000, "files", "a job's code", hint=CODE_SIZE.hint)
 TEMPLATE_TEXT: Final = _document(32 * KIB, BYTES, "a template", code="TOO_LARGE")
 EXPRESSION_LENGTH: Final = _document(
     10_000, CHARACTERS, "an expression", hint="split it over several steps or triggers"
@@ -199,6 +204,8 @@ EXPRESSION_ITERATIONS: Final = _run(
 )
 """The CEL library enforces this, and has no setting for it."""
 OUTPUT_FILE: Final = _run(64 * KIB, BYTES, "the file `CHRONOS_OUTPUT`")
+RUN_FILES: Final = _run(1_000, "files", "the folder `CHRONOS_FILES`")
+RUN_FILES_SIZE: Final = _run(10_240 * MIB, BYTES, "the folder `CHRONOS_FILES`")
 REPORTED_VALUES: Final = _run(100, "values", "the outputs and metrics of an attempt")
 QUEUED_RUNS: Final = _run(
     100, "runs", "the queue of a job with `concurrency: queue`", code="CONFLICT"

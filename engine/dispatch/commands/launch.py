@@ -62,6 +62,18 @@ class Account(NamedTuple):
         return self.uid != os.geteuid()
 
 
+class Mount(NamedTuple):
+    """A folder that Chronos provides to a command. A sandbox has it under another `name`."""
+
+    source: Path
+    name: str
+    is_writable: bool = False
+
+    def path_for(self, command: Command) -> str:
+        """Return the path at which a command finds the folder."""
+        return f"/run/chronos/{self.name}" if command.mode == "sandbox" else str(self.source)
+
+
 class Launch(NamedTuple):
     """Everything needed to start a command's process.
 
@@ -202,3 +214,9 @@ def _read_env_file(path: Path) -> Iterator[tuple[str, str]]:
     for line in lines:
         if match := _SETTING.fullmatch(line):
             yield match[1], re.sub(r"""^["'](.*?)["']?$""", r"\1", match[2])
+
+
+def with_search_path(env: dict[str, str], name: str, *folders: str) -> dict[str, str]:
+    """Return variables in which a search path begins with some folders."""
+    rest = env.get(name, PATH if name == "PATH" else "")
+    return env | {name: ":".join(filter(None, (*folders, rest)))}

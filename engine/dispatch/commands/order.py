@@ -31,6 +31,16 @@ DEFAULT_VARIABLES: Final = {"PYTHONUNBUFFERED": "1"}
 and lose it if the command is terminated."""
 
 
+class UpstreamFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A file of earlier work, with its `path` in `CHRONOS_UPSTREAM`. See `StoredFile`."""
+
+    path: str
+    namespace: str
+    size_bytes: int
+    digest: str = ""
+    problem: str = ""
+
+
 class Order(msgspec.Struct, frozen=True, kw_only=True):
     """A request to run one attempt of a command job.
 
@@ -40,7 +50,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     `captures_output`, standard output is also returned separately, for later workflow steps.
     With `tolerates_gaps`, it is only searched, so the command is not repeated if a part is lost.
     `merges_streams` sends both streams through one pipe, which keeps their exact order.
-    `dates` has the variables for the run's date and period.
+    `dates` has the variables for the run's date and period. `code` is the hash of the job's code.
+    `upstream` is None unless the command reads the files of earlier work.
     """
 
     execution_id: ExecutionId
@@ -62,6 +73,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     stores_log: bool = True
     tolerates_gaps: bool = False
     dates: dict[str, str] = {}
+    code: str = ""
+    upstream: tuple[UpstreamFile, ...] | None = None
 
     @property
     def redacted_texts(self) -> tuple[str, ...]:
@@ -217,6 +230,7 @@ def order_of(request: Request) -> Order:
         stores_log=spec.stores_log,
         tolerates_gaps=request.discards_output and not reads_body(spec),
         dates=_date_variables(request, options.get("env") or {}),
+        code=spec.code.digest if spec.code else "",
     )
 
 

@@ -5,13 +5,16 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-from typing import Final
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec import structs
 
+from engine.core.errors import ChronosError
+from engine.dispatch.commands.environments import InstallationFailed
 from engine.dispatch.commands.handover import FoundCommand, Handover, Progress, SavedResult
-from engine.dispatch.commands.launch import Launch, Refused, account_of, host_launch
+from engine.dispatch.commands.launch import Account, Launch, Mount, Refused, account_of, host_launch
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, LeftToSuccessor, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.output_file import OutputFile, with_output_file
@@ -20,6 +23,7 @@ from engine.dispatch.commands.sandbox import sandbox_account
 from engine.dispatch.commands.sandboxed import SandboxedCommand
 from engine.dispatch.commands.shim_pool import ShimPool
 from engine.dispatch.commands.stdout import StdoutBuffer
+from engine.dispatch.commands.workspace import Workspace, Workspaces
 from engine.logs.writer import LogWriter
 from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE, AttemptReport
 from engine.model.targets.command import Command
@@ -40,6 +44,7 @@ async def run(
     log: LogWriter,
     lease: LeaseEnd = no_lease,
     handover: Handover | None = None,
+    workspaces: Workspaces | None = None,
 ) -> Ran:
     """Run a command and return its result. A failing command never raises an exception.
 
@@ -54,48 +59,53 @@ async def run(
         log: receives the output as it arrives. It is closed when the command has ended.
         lease: returns the time until which the command may run.
         handover: lets the command outlive this process, unless it needs a sandbox.
+        workspaces: provide its code and upstream files, and store the files that it leaves.
 
     Raises:
         LeftToSuccessor: the handover has begun.
     """
+    if order.code and not workspaces:
+        return Ran(began=False, error="this machine cannot run jobs with code", is_final=True)
+    workspace = None
     try:
         command = _check_mode(order, settings).filled(order.namespace, order.secrets)
-        is_sandbox = command.mode == "sandbox"
-        account = (sandbox_account if is_sandbox else account_of)(command.user, settings)
-        handover = handover if order.can_outlive_worker else None
-        async with shims.acquire() as shim:
-            with contextlib.closing(OutputFile.create(account, is_pipe=is_sandbox)) as file:
-
-                def start(launch: Launch) -> Process:
-                    return start_process(
-                        shim,
-                        launch._replace(output_file=file.own_path),
-                        command.input,
-                        timeout_s=order.timeout_us / 1e6,
-                        lock_file=settings.lock_file,
-                        lease=lease,
-                        merges_streams=order.merges_streams,
-                        terms=handover.terms(order, file.descriptor) if handover else None,
-                    )
-
-                attempt = _Attempt(order, command, log)
-                if is_sandbox:
-                    box = SandboxedCommand(order, command, settings, file.path, start)
-                    return await attempt.follow(box.process, file, box=box)
-                process = start(host_launch(order, command, account, file.path))
-                with handover.track(process) if handover else contextlib.nullcontext():
-                    return await attempt.follow(process, file)
+        account = (sandbox_account if command.mode == "sandbox" else account_of)(
+            command.user, settings
+        )
+        starter, mounts = _Starter(settings, shims, account, lease), list[Mount]()
+        if workspaces:
+            workspace = workspaces.create(order, account)
+            order, command, mounts = await workspace.prepare(command, log, starter.run_installer)
+        attempt = _Attempt(order, command, log, workspace)
+        return await starter.run(attempt, mounts, handover if order.can_outlive_worker else None)
+    except LeftToSuccessor:
+        workspace = None  # the command continues in it
+        raise
+    except InstallationFailed as failure:
+        return await failure.result(log)
     except (Refused, ValueError) as refusal:  # includes options from a newer release
         return Ran(began=False, error=str(refusal), is_final=True)
-    except OSError as os_error:
-        return Ran(began=False, error=f"the command could not be started: {os_error}")
+    except (OSError, ChronosError) as error:
+        return Ran(began=False, error=f"the command could not be started: {error}")
     finally:
         log.close()
+        if workspace:
+            workspace.remove_soon()
 
 
-async def resume(found: FoundCommand, log: LogWriter, lease: LeaseEnd, handover: Handover) -> Ran:
+async def resume(
+    found: FoundCommand,
+    log: LogWriter,
+    lease: LeaseEnd,
+    handover: Handover,
+    workspaces: Workspaces | None = None,
+) -> Ran:
     """Continue with the command of an earlier worker, and otherwise do what `run` does."""
-    attempt, source = _Attempt(found.order, found.order.command, log, found), found.source
+    workspace = workspaces.find(found.order) if workspaces else None
+    attempt, source = (
+        _Attempt(found.order, found.order.command, log, workspace, found),
+        found.source,
+    )
     try:
         if isinstance(source, SavedResult):
             return await attempt.read_saved(source)
@@ -105,8 +115,54 @@ async def resume(found: FoundCommand, log: LogWriter, lease: LeaseEnd, handover:
         file = OutputFile(source.output_file, source.output_path)
         with source.handle.control, contextlib.closing(file), handover.track(process):
             return await attempt.follow(process, file)
+    except LeftToSuccessor:
+        workspace = None  # the command continues in it
+        raise
     finally:
         log.close()
+        if workspace:
+            workspace.remove_soon()
+
+
+class _Starter(NamedTuple):
+    """Starts the processes of one attempt: its command, and before that any installation."""
+
+    settings: CommandSettings
+    shims: ShimPool
+    account: Account
+    lease: LeaseEnd
+
+    async def run(
+        self, attempt: _Attempt, mounts: Sequence[Mount], handover: Handover | None = None
+    ) -> Ran:
+        order, command = attempt.order, attempt.command
+        is_sandbox = command.mode == "sandbox"
+        async with self.shims.acquire() as shim:
+            with contextlib.closing(OutputFile.create(self.account, is_pipe=is_sandbox)) as file:
+
+                def start(launch: Launch) -> Process:
+                    return start_process(
+                        shim,
+                        launch._replace(output_file=file.own_path),
+                        command.input,
+                        timeout_s=order.timeout_us / 1e6,
+                        lock_file=self.settings.lock_file,
+                        lease=self.lease,
+                        merges_streams=order.merges_streams,
+                        terms=handover.terms(order, file.descriptor) if handover else None,
+                    )
+
+                if is_sandbox:
+                    box = SandboxedCommand(order, command, self.settings, file.path, start, mounts)
+                    return await attempt.follow(box.process, file, box=box)
+                process = start(host_launch(order, command, self.account, file.path))
+                with handover.track(process) if handover else contextlib.nullcontext():
+                    return await attempt.follow(process, file)
+
+    async def run_installer(self, order: Order, command: Command, mounts: Sequence[Mount]) -> Ran:
+        """Run a command whose output is only returned, and not logged."""
+        order = structs.replace(order, merges_streams=True, captures_output=False)
+        return await self.run(_Attempt(order, command, LogWriter(None, order.log_id)), mounts)
 
 
 def _check_mode(order: Order, settings: CommandSettings) -> Command:
@@ -123,10 +179,16 @@ class _Attempt:
     """Collects the output and the result of a command, which an earlier worker may have started."""
 
     def __init__(
-        self, order: Order, command: Command, log: LogWriter, found: FoundCommand | None = None
+        self,
+        order: Order,
+        command: Command,
+        log: LogWriter,
+        workspace: Workspace | None = None,
+        found: FoundCommand | None = None,
     ):
-        self._order = order
-        self._command = command
+        self._workspace = workspace
+        self.order = order
+        self.command = command
         self._log = log
         self._found = found
         self._captured = StdoutBuffer(order.secrets.values()) if order.captures_output else None
@@ -135,7 +197,7 @@ class _Attempt:
 
     @property
     def _lacks_step_output(self) -> bool:
-        return self._has_gap and self._order.captures_output and not self._order.tolerates_gaps
+        return self._has_gap and self.order.captures_output and not self.order.tolerates_gaps
 
     async def follow(
         self, process: Process, file: OutputFile, box: SandboxedCommand | None = None
@@ -156,7 +218,7 @@ class _Attempt:
                     box.close()
             if not ran.began:
                 return ran
-            return await self._with_report(ran, file.read(self._order.redacted_texts))
+            return await self._with_report(ran, file.read(self.order.redacted_texts))
         finally:
             process.release()
 
@@ -171,7 +233,8 @@ class _Attempt:
             report = NO_REPORT.with_warnings(f"the values in {OUTPUT_VARIABLE} are lost: {reason}")
         else:
             report = with_output_file(NO_REPORT, saved.values, ())
-        ran = await self._with_report(self._result(saved.exit), report)
+        knows_secrets = saved.values is not None
+        ran = await self._with_report(self._result(saved.exit), report, knows_secrets=knows_secrets)
         asyncio.get_running_loop().call_soon(saved.path.unlink, True)  # see `RunOrder`
         return ran
 
@@ -246,10 +309,14 @@ class _Attempt:
             step_output=self._captured.step_output() if self._captured else "",
         )
 
-    async def _with_report(self, ran: Ran, report: AttemptReport) -> Ran:
-        if self._has_gap and self._order.tolerates_gaps:
+    async def _with_report(
+        self, ran: Ran, report: AttemptReport, *, knows_secrets: bool = True
+    ) -> Ran:
+        if self._workspace:
+            report = await self._workspace.with_files(report, knows_secrets=knows_secrets)
+        if self._has_gap and self.order.tolerates_gaps:
             report = report.with_warnings(_METRICS_WARNING)
-        finds_cause = ran.has_failed_by_itself(self._command)
+        finds_cause = ran.has_failed_by_itself(self.command)
         return structs.replace(ran, report=await self._log.finish(report, finds_cause=finds_cause))
 
 

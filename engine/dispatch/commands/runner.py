@@ -18,6 +18,7 @@ from engine.dispatch.commands.order import CommandSettings, LeaseEnd, LeftComman
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import resume, run
 from engine.dispatch.commands.shim_pool import SPARES_MAX, ShimPool
+from engine.dispatch.commands.workspace import Workspaces
 from engine.logs.writer import LogWriter
 
 KILL_WAIT_S: Final = 7.0
@@ -77,7 +78,7 @@ class RunningCommands:
 class CommandRunner:
     """Runs the commands that `settings` allow, on one event loop. Its owner must close it.
 
-    With a `handover`, they can outlive this process.
+    With a `handover`, they can outlive this process. With `workspaces`, they have code and files.
     """
 
     def __init__(
@@ -85,7 +86,9 @@ class CommandRunner:
         settings: CommandSettings,
         running_max: int = SPARES_MAX,
         handover: Handover | None = None,
+        workspaces: Workspaces | None = None,
     ):
+        self._workspaces = workspaces
         self._settings = settings
         self._handover = handover
         self._commands = RunningCommands()
@@ -99,17 +102,24 @@ class CommandRunner:
     def close(self) -> None:
         """Stop the fork server. Running commands are not affected."""
         self._shims.close()
+        if self._workspaces:
+            self._workspaces.area.remove_if_empty()
 
     async def run(self, order: Order, log: LogWriter, lease: LeaseEnd = no_lease) -> Ran:
         """Run a command once its predecessors on this machine have ended."""
         async with self._commands.admit(order, lease):
-            return await run(order, self._settings, self._shims, log, lease, self._handover)
+            return await run(
+                order, self._settings, self._shims, log, lease, self._handover, self._workspaces
+            )
 
     def take_over(self) -> list[LeftCommand]:
         """Return the commands that an earlier process left. Each must be resumed. This blocks."""
+        commands = self._handover.find_commands() if self._handover else []
+        if self._workspaces:
+            self._workspaces.remove_abandoned({str(found.order.log_id) for found in commands})
         return [
             LeftCommand(found.order, found.age_s, found.lease_end, partial(self._resume, found))
-            for found in (self._handover.find_commands() if self._handover else ())
+            for found in commands
         ]
 
     async def _resume(
@@ -117,4 +127,4 @@ class CommandRunner:
     ) -> Ran:
         assert self._handover is not None
         with self._commands.track(order, lease):
-            return await resume(found, log, lease, self._handover)
+            return await resume(found, log, lease, self._handover, self._workspaces)

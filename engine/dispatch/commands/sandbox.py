@@ -9,7 +9,7 @@ import os
 import pwd
 import resource
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -17,6 +17,7 @@ from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.launch import (
     Account,
     Launch,
+    Mount,
     Refused,
     account_of,
     command_environment,
@@ -26,6 +27,7 @@ from engine.dispatch.commands.launch import (
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.dispatch.commands.seccomp import seccomp_filter
 from engine.dispatch.commands.shim import FIRST_FILE
+from engine.dispatch.commands.work_area import SHARED_FOLDER
 from engine.model.targets.command import HOST_SYSTEM_PATHS, Command
 
 SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
@@ -58,6 +60,7 @@ def sandbox_launch(
     output_file: str,
     status: int,
     is_bounded: bool,
+    mounts: Sequence[Mount] = (),
 ) -> Launch:
     """Prepare a command to run in a bubblewrap sandbox.
 
@@ -68,6 +71,7 @@ def sandbox_launch(
         output_file: what the sandbox sees as `CHRONOS_OUTPUT`.
         status: a descriptor to which bubblewrap writes the command's exit status.
         is_bounded: whether a control group already limits memory and CPU.
+        mounts: the folders that Chronos provides.
 
     Raises:
         Refused: bubblewrap is not installed, or the sandbox would expose a protected path.
@@ -87,6 +91,7 @@ def sandbox_launch(
         *("--unshare-cgroup-try", "--die-with-parent", "--cap-drop", "ALL"),
         *([] if command.network else ["--unshare-net"]),
         *("--dev-bind" if output_file == os.devnull else "--bind", output_file, _OUTPUT_FILE),
+        *(option for mount in mounts for option in _bind_options(mount, command)),
         *_mount_options(command, settings),
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
@@ -123,6 +128,11 @@ def sandbox_account(user: str, settings: CommandSettings) -> Account:
     return Account(nobody.pw_name, nobody.pw_uid, nobody.pw_gid, HOME)
 
 
+def _bind_options(mount: Mount, command: Command) -> tuple[str, str, str]:
+    option = "--bind" if mount.is_writable else "--ro-bind"
+    return option, str(mount.source), mount.path_for(command)
+
+
 def _mount_options(command: Command, settings: CommandSettings) -> Iterator[str]:
     """Yield the bubblewrap options that build the sandbox's file system. Order matters."""
     tmpfs_size = str(command.memory * MIB // 2)
@@ -138,12 +148,13 @@ def _mount_options(command: Command, settings: CommandSettings) -> Iterator[str]
     yield from ("--size", tmpfs_size, "--perms", "1777", "--tmpfs", _SHM)
     yield from ("--remount-ro", "/dev", "--size", tmpfs_size, "--perms", "1777", "--tmpfs", HOME)
     private_paths = [os.path.realpath(path) for path in settings.own]
+    hidden_paths = [*private_paths, os.path.realpath(SHARED_FOLDER)]
     for path in command.read:
-        yield from ("--ro-bind", _resolve_mount_source(path, private_paths), path)
+        yield from ("--ro-bind", _resolve_mount_source(path, hidden_paths), path)
     for path in ("/usr", *command.read):
-        yield from _masks(path, private_paths)
+        yield from _masks(path, hidden_paths)
     for path in command.write:
-        source = _resolve_mount_source(path, private_paths)
+        source = _resolve_mount_source(path, hidden_paths)
         # Masking is not enough: the command could move it by renaming the enclosing folder.
         if any(_is_within(private_path, source) for private_path in private_paths):
             raise Refused(
@@ -151,6 +162,7 @@ def _mount_options(command: Command, settings: CommandSettings) -> Iterator[str]
                 "write to it"
             )
         yield from ("--bind", source, path)
+        yield from _masks(path, hidden_paths)  # only root could move the shared folder
     yield from ("--remount-ro", "/")
 
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+from collections.abc import Sequence
 from functools import lru_cache
+from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
@@ -14,16 +16,21 @@ import structlog
 from msgspec import structs
 
 from engine.dispatch.commands.cgroup import Cgroup, folder_for_groups, remove_left_over
+from engine.dispatch.commands.launch import Mount
 from engine.dispatch.commands.order import CommandSettings, Order, Ran
 from engine.dispatch.commands.process import StartProcess
 from engine.dispatch.commands.processes import descendant_usage
 from engine.dispatch.commands.sandbox import sandbox_launch
+from engine.logs.space import BLOCK_BYTES, Disk
 from engine.model.targets.command import Command
 
 log = structlog.get_logger(__name__)
 
 USAGE_POLL_INTERVAL_S: Final = 0.2
 REASON_MAX: Final = 500
+FREE_RESERVES: Final = 2.0
+HARMLESS_BYTES: Final = 64 << 20
+"""A sandbox that has written more is killed once the disk has only twice its reserve free."""
 
 
 class SandboxedCommand:
@@ -40,7 +47,9 @@ class SandboxedCommand:
         settings: CommandSettings,
         output_file: str,
         start: StartProcess,
+        mounts: Sequence[Mount] = (),
     ):
+        self._writable = [mount.source for mount in mounts if mount.is_writable]
         self._command = command
         self._cpu_seconds_max = command.cpus * (order.timeout_us / 1e6 + order.grace_s)
         self._group = _group(f"{order.execution_id}.{order.attempt}", command)
@@ -50,7 +59,13 @@ class SandboxedCommand:
         os.set_blocking(self._status_pipe, False)
         try:
             launch = sandbox_launch(
-                order, command, settings, output_file, status_writer, self._group is not None
+                order,
+                command,
+                settings,
+                output_file,
+                status_writer,
+                self._group is not None,
+                mounts,
             )
         except BaseException:
             os.close(status_writer)
@@ -64,29 +79,31 @@ class SandboxedCommand:
             raise
 
     async def wait(self) -> None:
-        """Wait for the command to end. Without a cgroup, kill it if it exceeds its limits."""
-        if self._group is None:
-            await self._watch()
-        await self.process.wait()
-
-    async def _watch(self) -> None:
+        """Wait for the command to end, and kill it if it exceeds a limit that no cgroup has."""
         while not self._reason:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(USAGE_POLL_INTERVAL_S):
                     await self.process.wait()
                     return
-            used = await asyncio.to_thread(descendant_usage, self.process.id)
-            if used.memory_bytes > self._command.memory << 20:
-                # Shared pages count too often if a process exits during the measurement.
-                used = await asyncio.to_thread(descendant_usage, self.process.id)
-            self._memory_bytes = max(self._memory_bytes, used.memory_bytes)
-            if used.memory_bytes > self._command.memory << 20:
-                self._reason = self._memory_error
-            elif used.cpu_s > self._cpu_seconds_max:
-                self._reason = (
-                    f"the command used more than {self._cpu_seconds_max:.1f} s of processor time"
-                )
+            if self._group is None:
+                await self._check_usage()
+            if self._writable and await asyncio.to_thread(_fills_disk, self._writable):
+                self._reason = "the command's files were about to fill the machine's disk"
         self.process.kill()
+        await self.process.wait()
+
+    async def _check_usage(self) -> None:
+        used = await asyncio.to_thread(descendant_usage, self.process.id)
+        if used.memory_bytes > self._command.memory << 20:
+            # Shared pages count too often if a process exits during the measurement.
+            used = await asyncio.to_thread(descendant_usage, self.process.id)
+        self._memory_bytes = max(self._memory_bytes, used.memory_bytes)
+        if used.memory_bytes > self._command.memory << 20:
+            self._reason = self._memory_error
+        elif used.cpu_s > self._cpu_seconds_max:
+            self._reason = (
+                f"the command used more than {self._cpu_seconds_max:.1f} s of processor time"
+            )
 
     def command_result(self, ran: Ran) -> Ran:
         """Convert the sandbox process's result into the result of the command inside it."""
@@ -140,6 +157,16 @@ class SandboxedCommand:
                 if "exit-code" in (message := msgspec.json.decode(line)):
                     return int(message["exit-code"])
         return None
+
+
+def _fills_disk(folders: Sequence[Path]) -> bool:
+    """Return whether the disk of some folders is almost full, and they have a share in that."""
+    with contextlib.suppress(OSError):  # a file has just been deleted; the next check counts again
+        if not Disk.of(folders[0]).has_space(FREE_RESERVES):
+            paths = (path for folder in folders for path in folder.rglob("*"))
+            sizes = accumulate(max(BLOCK_BYTES, path.lstat().st_size) for path in paths)
+            return any(size > HARMLESS_BYTES for size in sizes)
+    return False
 
 
 def _group(name: str, command: Command) -> Cgroup | None:

@@ -6,17 +6,20 @@ Commands that specify labels wait for a matching worker instead.
 from __future__ import annotations
 
 import signal
-from collections.abc import Collection
-from typing import Any, Final
+from collections.abc import Callable, Collection
+from typing import Any, Final, Protocol
 
 from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
+from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
 from engine.dispatch.commands.guards import GUARD_STATUS
 from engine.dispatch.commands.leases import CommandLeases
+from engine.dispatch.commands.order import LeaseEnd, UpstreamFile
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.workspace import ContentSource, Workspaces
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.http.prepared import BODY_SHOWN
 from engine.dispatch.looped import AsyncDispatcher
@@ -29,13 +32,26 @@ from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from engine.model.runs.report import NO_REPORT
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 from engine.model.workflows.step_output import unavailable
 
 _NO_COMMANDS: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
+
+
+class ClusterFiles(ContentSource, Protocol):
+    """A node's access to the cluster's code and files, for its own commands and for workers'."""
+
+    async def upstream_of(self, request: Request) -> tuple[UpstreamFile, ...]:
+        """Return the files of the work before an attempt, or raise `ChronosError`."""
+
+    async def publish(self, namespace: str, report: AttemptReport) -> AttemptReport:
+        """Copy an attempt's files to the other nodes, and return the report to record."""
+
+    def workspaces(self) -> Workspaces:
+        """Return new workspaces for the commands on this node."""
 
 
 @dispatchers.register("command")
@@ -45,6 +61,7 @@ class CommandDispatcher(AsyncDispatcher):
     Args:
         settings: the commands that this node allows. By default, none.
         leases: determines how long running commands may continue.
+        files: returns the node's access to code and files, if it has any.
     """
 
     def __init__(
@@ -56,9 +73,12 @@ class CommandDispatcher(AsyncDispatcher):
         settings: CommandSettings = _NO_COMMANDS,
         *,
         leases: CommandLeases | None = None,
+        files: Callable[[], ClusterFiles | None] = lambda: None,
     ):
         self._clock = clock
-        self._runner = CommandRunner(settings, limits.at_once_max)
+        self._files = files()
+        workspaces = self._files.workspaces() if self._files else None
+        self._runner = CommandRunner(settings, limits.at_once_max, workspaces=workspaces)
         self._leases = leases or CommandLeases()
         self._logs = limits.logs
         super().__init__(reactor)
@@ -88,12 +108,27 @@ class CommandDispatcher(AsyncDispatcher):
         command = order.command
         log = LogWriter(self._logs if order.stores_log else None, order.log_id)
         with self._leases.hold(order.execution_id, order.attempt, order.grace_s) as lease:
-            ran = await self._runner.run(order, log, lease.end)
+            ran = await self._run_with_files(request, order, log, lease.end)
         if ran.is_lost and lease.revoked_for:
             ran = structs.replace(ran, error=lease.revoked_for)
         return result_of_run(
             request, order, command, ran, started_us, self._clock.monotonic_us() - begun_us
         )
+
+    async def _run_with_files(
+        self, request: Request, order: Order, log: LogWriter, lease: LeaseEnd
+    ) -> Ran:
+        if self._files and request.job.spec.reads_upstream_files:
+            try:
+                order = structs.replace(order, upstream=await self._files.upstream_of(request))
+            except ChronosError as error:
+                return Ran(began=False, error=f"the command could not be started: {error}")
+        ran = await self._runner.run(order, log, lease)
+        if self._files and ran.report.files:
+            ran = structs.replace(
+                ran, report=await self._files.publish(order.namespace, ran.report)
+            )
+        return ran
 
 
 def result_of_run(

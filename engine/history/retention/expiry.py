@@ -18,6 +18,7 @@ from engine.history.storage.schema import (
     REPLAY_CHANGES,
     RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
+    RUN_FILES,
     RUN_METRICS,
     UNDELIVERED,
     WORKFLOW_RECORDS,
@@ -156,6 +157,7 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
         },
         ATTEMPT_REPORTS: with_the_run(ATTEMPT_REPORTS),
         RUN_METRICS: with_the_run(RUN_METRICS),
+        RUN_FILES: with_the_run(RUN_FILES),
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",

@@ -45,7 +45,14 @@ from engine.history.retention.expiry import (
 from engine.history.retention.requests import Deletion
 from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.run_rows import imported_by
-from engine.history.storage.schema import ATTEMPT_REPORTS, EXECUTIONS, FINDINGS, RUN_METRICS, Table
+from engine.history.storage.schema import (
+    ATTEMPT_REPORTS,
+    EXECUTIONS,
+    FINDINGS,
+    RUN_FILES,
+    RUN_METRICS,
+    Table,
+)
 from engine.model.kinds.retention import RetentionSpec, days_of
 from engine.model.parameter import quote_literal
 from engine.model.resource import Resource
@@ -273,7 +280,7 @@ def expiry_conditions(
             unheld = f"{is_exported} AND ({is_deleted}) AND NOT {held.condition}"
             conditions[table] = f"({conditions.get(table, 'false')}) OR ({unheld})"
         deleted_runs = f"SELECT id FROM executions WHERE {conditions[EXECUTIONS]}"  # noqa: S608  # trusted SQL
-        for table in (ATTEMPT_REPORTS, RUN_METRICS):
+        for table in (ATTEMPT_REPORTS, RUN_METRICS, RUN_FILES):
             conditions[table] = f"({conditions[table]}) OR execution_id IN ({deleted_runs})"
     return {
         table: bind_condition(f"({sql})", values | held.values) for table, sql in conditions.items()

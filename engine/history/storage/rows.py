@@ -32,6 +32,7 @@ from engine.history.storage.run_rows import (
     context_part_rows,
     context_row,
     execution_row,
+    file_rows,
     imported_attempt_rows,
     imported_report_rows,
     imported_rows,
@@ -169,6 +170,8 @@ def project(committed: Committed, rows: Rows) -> int:
             count += 1
             if event.result.report is not UNSET:
                 count += _add(rows, "attempt_reports", report_rows(head, count, event))
+                if event.result.report.files:
+                    count += _add(rows, "run_files", file_rows(head, count, event))
             if event.result.injected is not UNSET:
                 count += _project_label(head, count, event, rows)
         elif type(event) is ExecutionEnded:

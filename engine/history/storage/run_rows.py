@@ -145,6 +145,17 @@ def _report_rows(
     return [make_row(head, position, (*attempt, *sizes, *details))]
 
 
+def file_rows(head: tuple[int, Instant], position: int, event: AttemptEnded) -> list[Row]:
+    """Return a row for each file of an attempt."""
+    run, report = event.execution, event.result.report or NO_REPORT
+    attempt = run.id, run.job_id, event.job.namespace, event.result.attempt
+    files = (
+        (file.name, file.size_bytes, file.digest or None, file.problem or None)
+        for file in report.files
+    )
+    return [make_row(head, number, attempt + file) for number, file in enumerate(files, position)]
+
+
 def metric_rows(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> list[Row]:
     """Return a row for each metric of a finished run."""
     run, job = event.execution, event.job

@@ -516,10 +516,23 @@ RUN_METRICS: Final = Table(
     ),
 )
 
+RUN_FILES: Final = Table(
+    "run_files",
+    "One row per file that a finished attempt has left in CHRONOS_FILES",
+    (
+        *ATTEMPT_REPORTS.columns[:7],
+        Column("name", "VARCHAR", "Path of the file in that folder"),
+        Column("size_bytes", "BIGINT", "Size of the file"),
+        Column("digest", "VARCHAR", "SHA-256 hash of its content; null if it was withheld"),
+        Column("problem", "VARCHAR", "Why the file was withheld; null if it was stored"),
+    ),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
     *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS, ATTEMPT_REPORTS, RUN_METRICS),
+    RUN_FILES,
 )
 """The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 

@@ -23,6 +23,7 @@ from engine.history.storage.schema import (
     REPLAY_CHANGES,
     RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
+    RUN_FILES,
     RUN_METRICS,
     STORED,
     WORKFLOW_RECORDS,
@@ -36,7 +37,7 @@ FORMAT: Final = 1
 ROWS_MAX: Final = 50_000
 """Target number of rows in one transfer between nodes. A log entry is never split."""
 
-SCHEMA: Final = 12
+SCHEMA: Final = 13
 """The schema version that this build requests from peers: the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
 """The schema version of a first-release peer, which does not state its version."""
@@ -57,6 +58,7 @@ _ADDED_IN: Final = {
     RUN_CONTEXT_PARTS: 11,
     ATTEMPT_REPORTS: 12,
     RUN_METRICS: 12,
+    RUN_FILES: 13,
 }
 """The schema version of each table that a peer of the second release does not know."""
 _MAGIC: Final = b"CHRH"
@@ -118,7 +120,8 @@ def _tables_of(schema: int) -> tuple[Table, ...]:
     """Return the history tables that a peer with this schema version can store."""
     if schema <= RELEASED_SCHEMA:
         return RELEASED
-    tables = STORED if schema >= SCHEMA else [_BEFORE_12.get(table, table) for table in STORED]
+    has_later_columns = schema >= _ADDED_IN[RUN_METRICS]
+    tables = STORED if has_later_columns else [_BEFORE_12.get(table, table) for table in STORED]
     return tuple(table for table in tables if _ADDED_IN.get(table, 0) <= schema)
 
 

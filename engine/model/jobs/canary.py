@@ -10,7 +10,7 @@ from engine.timing.periods import PastDating
 
 CANARY_FIELDS: Final = frozenset(
     {
-        *("webhook", "report", "target", "steps", "secrets", "written", "description"),
+        *("webhook", "report", "target", "code", "steps", "secrets", "written", "description"),
         *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
         *("separate_streams", "keep_log", "compatibility", "set_by_upgrade"),
     }

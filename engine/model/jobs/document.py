@@ -26,11 +26,13 @@ from engine.model.credentials.references import (
     secrets_in_webhook,
 )
 from engine.model.expressions.expression import expressions_in, is_path
+from engine.model.jobs.code import code_document, read_code
 from engine.model.jobs.coverage import with_covers
 from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.jobs.following import with_timing_of
 from engine.model.jobs.job import (
+    COMMAND,
     COMMAND_PROTOCOLS,
     HEARTBEAT,
     WORKFLOW,
@@ -178,6 +180,7 @@ def parse_job(
         keep_log=reader.flag("keep_log", False),
         follows_upstream=reader.flag("follows_upstream", False) or is_follower,
         latest_only=reader.flag("latest_only", False),
+        code=read_code(reader, stored.spec.code if stored else None),
     )
     says_inherited = reader.flag("inherits_covers", False)
     if spec.follows_upstream:
@@ -185,6 +188,9 @@ def parse_job(
     spec = with_upgrade_fields(reader, document, spec, stored.spec if stored else None)
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
+    if spec.code and not problems and not any(part.protocol == COMMAND for part in spec.parts):
+        reason = "only a command on a node or worker can use it, and the job has none"
+        reader.add_problem("code", reason, "remove it")
     if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):
         from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
 
@@ -493,6 +499,7 @@ def job_document(
         **({"follows_upstream": True} if spec.follows_upstream else {}),
         **({"inherits_covers": True} if spec.inherits_covers and spec.covers else {}),
         **({"latest_only": True} if spec.latest_only else {}),
+        **({"code": code_document(spec.code)} if spec.code else {}),
         **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
         "retry_policy": retry_policy_document(spec.retry_policy),
         "timeout": format_duration(spec.timeout_us),

@@ -62,6 +62,7 @@ FIELDS: Final = (
     _field("on_closed"),
     _field("covers"),
     _field("latest_only"),
+    _field("code"),
     _field("webhook.method"),
     _field("webhook.headers"),
     _field("webhook.body"),

@@ -12,6 +12,7 @@ from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.jobs.canary import Pins, ScheduleSpan
+from engine.model.jobs.code import Code
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
@@ -37,6 +38,8 @@ COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"}
 COMMAND_ATTEMPTS: Final = 1
 COMMAND_TIMEOUT: Final = "24h"
 """Defaults for a new command job in the console and the assistant, but not in the REST API."""
+UPSTREAM_VARIABLE: Final = "CHRONOS_UPSTREAM"
+"""The environment variable that names the folder with the files of earlier steps and jobs."""
 
 
 class Concurrency(StrEnum):
@@ -265,6 +268,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         follows_upstream: whether the fire times are a copy of an upstream job's; see `following`.
         inherits_covers: whether a follower's `covers` is such a copy too.
         latest_only: whether a repair runs only the job's latest fire time.
+        code: the folder in which the job's commands run.
         compatibility: the behaviors of earlier releases that the job relies on, ordered by name.
         set_by_upgrade: the fields that still have the value that an upgrade wrote.
     """
@@ -318,6 +322,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     follows_upstream: bool = False
     inherits_covers: bool = False
     latest_only: bool = False
+    code: Code | None = None
     compatibility: tuple[Behavior, ...] = ()
     set_by_upgrade: tuple[str, ...] = ()
 
@@ -358,12 +363,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return own == others
 
     def has_same_request(self, other: JobSpec) -> bool:
-        """Return whether both specs have the same webhook, report and target."""
-        return (self.webhook, self.report, self.target) == (
-            other.webhook,
-            other.report,
-            other.target,
+        """Return whether both specs have the same webhook, report, target and code."""
+        own, others = (
+            (spec.webhook, spec.report, spec.target, spec.code) for spec in (self, other)
         )
+        return own == others
 
     @property
     def timing(self) -> Timing:
@@ -398,6 +402,15 @@ class JobSpec(Value, frozen=True, kw_only=True):
     def reads_upstream(self) -> bool:
         """Whether the job reads the outputs of the jobs that it depends on."""
         return self.dependencies is not None and self.dependencies.reads_outputs
+
+    @property
+    def reads_upstream_files(self) -> bool:
+        """Whether a command gets the files of the work before it. Others are spared the copy."""
+        if self.target is None or self.target.protocol != COMMAND:
+            return False
+        options = self.target.options
+        texts = (options.get("run", ""), *(options.get("env") or {}).values())
+        return self.code is not None or any(UPSTREAM_VARIABLE in text for text in texts)
 
     @property
     def protocol(self) -> str:

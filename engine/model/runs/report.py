@@ -1,4 +1,4 @@
-"""The report of an attempt: its log, its numbers, its outputs and its warnings."""
+"""The report of an attempt: its log, its numbers, its outputs, its files and its warnings."""
 
 from __future__ import annotations
 
@@ -14,6 +14,8 @@ from engine.core.value import Value
 
 OUTPUT_VARIABLE: Final = "CHRONOS_OUTPUT"
 """The environment variable that names the file to which a command appends its values."""
+FILES_VARIABLE: Final = "CHRONOS_FILES"
+"""The environment variable that names the folder whose files are stored with the run."""
 WARNING: Final = "warning"
 """The name under which a run reports a warning instead of an output."""
 WARNINGS_MAX: Final = 20
@@ -34,6 +36,21 @@ class LogSummary(Value, frozen=True, kw_only=True):
     missing_bytes: int = 0
 
 
+class StoredFile(Value, frozen=True, kw_only=True):
+    """A file that an attempt has left in `CHRONOS_FILES`. `name` is its path in that folder.
+
+    A file that was withheld has no `digest`, and its `problem` says why.
+    """
+
+    name: str
+    size_bytes: int
+    digest: str = ""
+    problem: str = ""
+
+    def withheld(self, problem: str) -> StoredFile:
+        return structs.replace(self, digest="", problem=problem)
+
+
 class AttemptReport(Value, frozen=True, kw_only=True):
     """The facts that an attempt's machine or target reported. All text is redacted.
 
@@ -52,6 +69,15 @@ class AttemptReport(Value, frozen=True, kw_only=True):
     log: LogSummary | None = None
     cause_line: str = ""
     cause_line_number: int = 0
+    files: tuple[StoredFile, ...] = ()
+
+    def with_files(self, files: Iterable[StoredFile]) -> AttemptReport:
+        """Return a copy with other files, and a warning for each one that was withheld."""
+        report = structs.replace(self, files=tuple(files))
+        withheld = (file for file in report.files if file.problem)
+        return report.with_warnings(
+            *(f"the file {file.name} was not stored, because {file.problem}" for file in withheld)
+        )
 
     def with_warnings(self, *warnings: str) -> AttemptReport:
         """Return a copy with further warnings. Those beyond `WARNINGS_MAX` become one."""

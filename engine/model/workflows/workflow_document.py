@@ -21,6 +21,8 @@ from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import check, expressions_in
 from engine.model.jobs.job import (
     COMMAND,
+    COMMAND_ATTEMPTS,
+    COMMAND_TIMEOUT,
     HEARTBEAT,
     WORKFLOW,
     Concurrency,
@@ -51,6 +53,11 @@ STEP_JOB_FIELDS: Final = (
     "success_condition",
     "metrics",
 )
+_COMMAND_DEFAULTS: Final[dict[str, Any]] = {
+    "timeout": COMMAND_TIMEOUT,
+    "retry_policy": {"max_attempts": COMMAND_ATTEMPTS},
+}
+"""In a workflow with code, a script has the limits of a command job instead of a request's."""
 _NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
 """Protocols that a step cannot use directly. It can run a job that uses them."""
 STEPS: Final = (
@@ -196,6 +203,8 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
         hint = one_of(node.type, STEPS)
         raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
     settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
+    if workflow.code and protocol == COMMAND:
+        settings = _COMMAND_DEFAULTS | settings
     if node.semaphores:
         settings["semaphores"] = [*node.semaphores]
     if workflow.guarantee is Guarantee.AT_MOST_ONCE and "guarantee" not in settings:

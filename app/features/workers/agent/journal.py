@@ -79,6 +79,11 @@ class Journal:
             results.append(_decode(line))
         return results
 
+    @property
+    def pending(self) -> list[Key]:
+        """The attempts whose results are undelivered."""
+        return [*self._pending]
+
     def __len__(self) -> int:
         return len(self._pending)
 

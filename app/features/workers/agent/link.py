@@ -23,6 +23,9 @@ from engine.core.files import write_atomically
 log = structlog.get_logger(__name__)
 
 TIMEOUT_S: Final = 10.0
+DOWNLOAD_S: Final = httpx.Timeout(300.0, connect=TIMEOUT_S)
+"""A node may first have to fetch the content from another."""
+CHUNK_BYTES: Final = 1 << 20
 PROBE_S: Final = 2.0
 """How often a node with an open request is probed, and how long it has to respond."""
 STATE_CODES: Final = ("CONFLICT", "NOT_FOUND")
@@ -108,7 +111,7 @@ class ClusterClient:
         Args:
             method: the HTTP method.
             path: the REST API path.
-            body: the request body, sent as JSON.
+            body: the request body, sent as JSON unless it is bytes.
             answer: the type to decode the response into.
             patience_s: seconds to add to the usual timeout.
 
@@ -117,7 +120,8 @@ class ClusterClient:
                 for `STATE_CODES`, because it has recognized the API key.
             NoNodeAvailable: no node responds, or none knows a leader.
         """
-        content = b"" if body is None else msgspec.json.encode(body)
+        if not isinstance(body, bytes):
+            body = b"" if body is None else msgspec.json.encode(body)
         # A copy, so that concurrent requests cannot make this one skip a node.
         nodes = copy(self._nodes)
         timeout = nodes.timeout(TIMEOUT_S + patience_s)
@@ -128,7 +132,7 @@ class ClusterClient:
             untried.discard(node)
             try:
                 request = self._clients[node].request(
-                    method, node + path, content=content, timeout=timeout
+                    method, node + path, content=body, timeout=timeout
                 )
                 response = await (self._unless_frozen(node, request) if untried else request)
                 if response.is_success:
@@ -161,6 +165,30 @@ class ClusterClient:
             if len(denials) * 2 > len(self._members or nodes.urls):
                 raise denials[0] from None
             raise NoNodeAvailable(error.reason) from None
+
+    async def download(self, path: str, target: Path) -> None:
+        """Write the body of a GET response to a file, from the first node that can send it.
+
+        Raises:
+            ChronosError: no node could. The message gives the reason of one that responded.
+            OSError: the file cannot be written.
+        """
+        failure: ChronosError | None = None
+        for node in dict.fromkeys((self._nodes.current, *self._nodes.urls)):
+            try:
+                request = self._clients[node].stream("GET", node + path, timeout=DOWNLOAD_S)
+                async with request as response:
+                    if response.is_success:
+                        with target.open("wb") as file:
+                            async for chunk in response.aiter_bytes(CHUNK_BYTES):
+                                await asyncio.to_thread(file.write, chunk)
+                        return
+                    await response.aread()
+                    failure = _denial(response)
+            except httpx.HTTPError as error:
+                failure = failure or NoNodeAvailable(str(error) or type(error).__name__)
+        assert failure is not None
+        raise failure
 
     async def _unless_frozen(
         self, node: str, request: Coroutine[Any, Any, httpx.Response]

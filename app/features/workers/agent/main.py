@@ -16,7 +16,7 @@ from typing import Final
 import structlog
 from msgspec import structs
 
-from app.config.environment import service_directory
+from app.config.environment import key_files, service_directory
 from app.config.generated import CA_CERTIFICATE
 from app.config.load import Config
 from app.config.machine import this_machine
@@ -27,20 +27,26 @@ from app.features.workers.agent.supervisor import (
     is_main_process_of_container,
     systemd_kills_commands,
 )
+from app.features.workers.agent.transfers import WorkerTransfers
 from app.node.logs import reopen_logs
+from app.sdk import SDK_FOLDER
 from engine.core.clock import SystemClock
 from engine.core.system.limits import raise_open_file_limit
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.handover import Handover
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.work_area import WorkArea
+from engine.dispatch.commands.workspace import Workspaces
 from engine.logs.store import FOLDER, LogStore
 
 log = structlog.get_logger(__name__)
 
 OPEN_FILES: Final = 16_384
 DEFERRED_MODULES: Final = (
+    "engine.dispatch.commands.result_files",
     "engine.dispatch.secrets.secret_matcher",
+    "engine.files.code_archive",
     "engine.logs.archive",
     "engine.logs.cause_scan",
 )
@@ -87,7 +93,6 @@ def serve(options: WorkerOptions) -> int:
 async def _serve(options: WorkerOptions, journal: Journal) -> int:
     await wait_for_orphans(options.data_dir)
     handover = None if is_main_process_of_container() else Handover(options.data_dir)
-    runner = CommandRunner(_command_settings(options), handover=handover)
     commands, boot_file = options.config.dispatcher.commands, options.data_dir / "boot-id"
     machine = this_machine(commands.modes, commands.users, boot_file)
 
@@ -111,10 +116,16 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
     link = ClusterClient(
         options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
     )
+    transfers = WorkerTransfers(options.name, link, options.data_dir, clock)
+    transfers.delete_abandoned(journal.pending)
+    workspaces = Workspaces(WorkArea(options.data_dir), transfers, SDK_FOLDER)
+    runner = CommandRunner(_command_settings(options), handover=handover, workspaces=workspaces)
     limits = options.config.history.logs
     logs = LogStore(options.data_dir / FOLDER, clock, limits.size_max, limits.disk_max)
     leave_commands = handover.begin if handover else None
-    program = WorkerProgram(settings, link, journal, clock, runner.run, logs, leave_commands)
+    program = WorkerProgram(
+        settings, link, journal, clock, runner.run, logs, leave_commands, transfers
+    )
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
 
     def stop_for_good() -> None:
@@ -144,6 +155,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         return WRONG_USAGE
     finally:
         runner.close()
+        transfers.close()
         await link.close()
     return DONE
 
@@ -151,7 +163,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
 def _command_settings(options: WorkerOptions) -> CommandSettings:
     """Return which commands this machine may run, and the paths to hide from sandboxes."""
     commands, config = options.config.dispatcher.commands, options.config
-    private_paths = [options.data_dir, *config.files]
+    private_paths = [options.data_dir, *config.files, *key_files()]
     return CommandSettings(
         modes=commands.modes,
         users=commands.users,

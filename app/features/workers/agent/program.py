@@ -19,6 +19,7 @@ from msgspec import UNSET, UnsetType, structs
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import STATE_CODES, ClusterClient, Denied, NoNodeAvailable
 from app.features.workers.agent.log_backlog import LogBacklog
+from app.features.workers.agent.transfers import WorkerTransfers
 from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
@@ -127,6 +128,7 @@ class WorkerProgram:
         logs: stores logs until a node has all of them.
         leave_commands: makes `run` leave its commands to the next worker. Without it, a stop
             terminates them.
+        transfers: uploads the files of results before they are reported.
     """
 
     def __init__(
@@ -138,7 +140,9 @@ class WorkerProgram:
         run: RunOrder,
         logs: LogStore | None = None,
         leave_commands: Callable[[], None] | None = None,
+        transfers: WorkerTransfers | None = None,
     ):
+        self._transfers = transfers
         self._leave_commands = leave_commands
         self._left = 0
         self._settings = settings
@@ -497,12 +501,16 @@ class WorkerProgram:
     async def _deliver(self) -> None:
         """Deliver the oldest results to the cluster. Results that arrive too late are dropped."""
         results = self._journal.undelivered(REPORT_MAX)
+        if self._transfers and not (results := await self._transfers.uploaded(results)):
+            return
         response = await self._link.call(
             "POST", f"{self._path}/report", Report(ended=tuple(results)), ReportResponse
         )
         if response.late:
             log.info("results discarded as duplicate or reassigned", count=response.late)
         self._journal.mark_delivered(results)
+        if self._transfers:
+            self._transfers.forget(results)
 
     async def _send_output(self) -> None:
         """Report the latest output, which the state keeps for progress and for a lost attempt."""

@@ -1,0 +1,129 @@
+"""Replaces the folders that job documents name with their packed code."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile
+from typing import Any, BinaryIO, Final
+
+from app.cli.documents import FileDocument, is_job, job_ref, reference
+from app.cli.session import print_notice, print_warning
+from app.client.api import ApiClient
+from app.client.code_lock import lock_key
+from app.client.code_packing import PackedCode, commands_in, pack, upload
+from app.client.errors import ApiError
+from engine.core.english import counted, file_size
+from engine.core.errors import InvalidDocument, Problem
+from engine.files.code_archive import LOCK, CodeArchive
+from engine.model.jobs.code import code_document
+
+LEFT_OUT_SHOWN: Final = 10
+
+
+def pack_folders(client: ApiClient, entries: Sequence[FileDocument], *, dry_run: bool) -> None:
+    """Pack the folder of each job that names one, and write its hash into the document.
+
+    Unless it is a dry run, the code is uploaded. It has no effect until a job refers to it.
+
+    Raises:
+        InvalidDocument: a folder cannot be packed.
+    """
+    groups: dict[tuple[Path, Hashable], list[FileDocument]] = {}
+    for entry in entries:
+        if is_job(entry.document) and isinstance(path := entry.document.get("code"), str):
+            folder = (entry.folder / Path(path).expanduser()).resolve()
+            key = folder, lock_key(folder, commands_in(entry.document))
+            groups.setdefault(key, []).append(entry)
+    for (folder, _), jobs in groups.items():
+        with TemporaryFile() as archive:
+            packed = _pack(client, folder, jobs, archive)
+            outdated = (job for job in jobs if not _has(client, job, packed.code.digest))
+            namespaces = {reference(job.document).partition("/")[0] for job in outdated}
+            for namespace in () if dry_run else sorted(namespaces):
+                upload(client, namespace, packed.code.digest, archive)
+        for job in jobs:
+            job.document["code"] = code_document(packed.code)
+
+
+def _pack(
+    client: ApiClient, folder: Path, jobs: Sequence[FileDocument], archive: BinaryIO
+) -> PackedCode:
+    commands = [command for job in jobs for command in commands_in(job.document)]
+    try:
+        packed = pack(folder, commands, archive, _locks(client, folder, jobs), _announce_locking)
+    except InvalidDocument as error:
+        raise InvalidDocument(
+            replace(problem, field=f"{jobs[0].location}: {problem.field}")
+            for problem in error.problems
+        ) from None
+    _report(folder, packed)
+    return packed
+
+
+def save_folders(client: ApiClient, jobs: Sequence[dict[str, Any]], parent: Path) -> None:
+    """Unpack the code of jobs into new folders below `parent`, and make their documents name those.
+
+    Raises:
+        InvalidDocument: a folder cannot be written.
+    """
+    for job in jobs:
+        folder = parent / job["code"]["digest"][:12]
+        try:
+            if not folder.exists():
+                parent.mkdir(parents=True, exist_ok=True)
+                with TemporaryFile() as archive, TemporaryDirectory(dir=parent) as scratch:
+                    archive.writelines(client.download(f"{_path(job)}/download", {}))
+                    (unpacked := Path(scratch, "code")).mkdir()
+                    CodeArchive(archive).unpack(unpacked)
+                    unpacked.rename(folder)
+        except OSError as error:
+            problem = Problem("--code", f"{folder} cannot be written: {error.strerror}")
+            raise InvalidDocument([problem]) from None
+        job["code"] = str(folder)
+
+
+def _path(job: Mapping[str, Any]) -> str:
+    return f"/api/v1/jobs/{job_ref(reference(job))}/code"
+
+
+def _locks(client: ApiClient, folder: Path, jobs: Sequence[FileDocument]) -> Iterator[bytes]:
+    """Yield the lock of an exported folder, and those of some jobs, as far as they are needed."""
+    if (folder / LOCK).is_file():
+        yield (folder / LOCK).read_bytes()
+    for job in (entry.document for entry in jobs):
+        for name in filter(None, (job.get("name"), job.get("renamed_from"))):
+            path = f"{_path(job | {'name': name})}/download"
+            try:
+                yield client.send("GET", path, {"name": LOCK}).content
+            except ApiError as error:
+                if error.code not in ("NOT_FOUND", "FORBIDDEN"):
+                    raise
+
+
+def _has(client: ApiClient, entry: FileDocument, digest: str) -> bool:
+    """Return whether a job has this code already. Its editor may not be allowed to upload any."""
+    with suppress(ApiError):
+        return bool(client.request("GET", _path(entry.document))["digest"] == digest)
+    return False
+
+
+def _announce_locking() -> None:
+    print_notice("locking the packages with uv")
+
+
+def _report(folder: Path, packed: PackedCode) -> None:
+    files, left_out = packed.selection
+    size = file_size(sum(file.size for file in files))
+    count = packed.lock.count(b"[[packages]]")
+    packages = f" and {counted(count, 'locked package')}" if count else ""
+    print_notice(
+        f"code {packed.code.digest[:12]}: {counted(len(files), 'file')} ({size}){packages} "
+        f"from {folder}"
+    )
+    for name, reason in [*left_out.items()][:LEFT_OUT_SHOWN]:
+        print_warning(f"{name} is left out, because {reason}")
+    if len(left_out) > LEFT_OUT_SHOWN:
+        print_warning(f"{counted(len(left_out) - LEFT_OUT_SHOWN, 'more file')} left out")

@@ -1,0 +1,261 @@
+"""Locks the Python packages that a job's code declares, with uv.
+
+The lock is a `pylock.toml` (PEP 751) with a table of its own, `tool.chronos`. In that, `declared`
+is a hash of what was locked, and `python` is the interpreter that uv is asked for.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+import subprocess
+import tempfile
+import tomllib
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import Any, Final, NamedTuple
+
+from packaging.specifiers import InvalidSpecifier, SpecifierSet
+
+from app.client.code_files import decode_loosely
+from engine.core.errors import InvalidDocument, Problem
+from engine.files.uv import find_uv
+from engine.model.jobs.code import notebook_of
+
+NOTEBOOK_PACKAGES: Final = ("ipykernel", "papermill")
+LOCK_TIMEOUT_S: Final = 600
+_MINOR_VERSIONS: Final = (*range(11, 30), 10, 9, 8)
+"""The versions of Python 3 in the order of preference. A machine with Chronos has 3.11 or later."""
+_SDK: Final = re.compile(r"\bchronos[-_.]client\b", re.IGNORECASE)
+_SDK_OVERRIDE: Final = "chronos-client; python_version < '0'"
+"""Keeps uv from looking for the SDK in an index. It is not published, and machines supply it."""
+_SDK_PACKAGES: Final = ("httpx",)
+_INLINE: Final = re.compile(r"^# /// script\s*\n((?:#(?: .*|\s*)\n)+?)# ///\s*$", re.MULTILINE)
+_SCRIPT: Final = re.compile(r"""[^\s"'=;&|()<>]+\.py\b""")
+_INCLUDE: Final = re.compile(r"^\s*(?:-r|-c|--requirement|--constraint)[ =]*(\S+)", re.MULTILINE)
+_OWN_TABLE: Final = "\n[tool.chronos]\n"
+
+
+class _Declaration(NamedTuple):
+    """What a folder says about its packages.
+
+    Attributes:
+        source: the file that declares them, or "" if `requirements` has all.
+        text: what in that file affects the lock.
+        requirements: further packages, each as in `requirements.txt`.
+    """
+
+    source: str = ""
+    text: str = ""
+    requirements: tuple[str, ...] = ()
+    requires_python: str = ""
+
+
+def lock_of(
+    folder: Path,
+    names: Collection[str],
+    commands: Collection[str],
+    earlier: Iterable[bytes] = (),
+    on_start: Callable[[], None] = lambda: None,
+) -> bytes:
+    """Return the lock for a folder's code, or nothing if it needs no Python environment.
+
+    Args:
+        folder: the job's folder.
+        names: the files that are packed.
+        commands: the commands that run in it.
+        earlier: locks that are reused if the same was declared. Otherwise, the first one's
+            versions are kept where they still fit.
+        on_start: called before uv starts, which can take a while.
+
+    Raises:
+        InvalidDocument: the packages cannot be locked.
+    """
+    declaration = _declaration(folder, names, commands)
+    if any(map(notebook_of, commands)):
+        declaration = declaration._replace(
+            requirements=declaration.requirements + NOTEBOOK_PACKAGES
+        )
+    if _SDK.search(declaration.text + " ".join(declaration.requirements)):
+        declaration = declaration._replace(requirements=declaration.requirements + _SDK_PACKAGES)
+    pinned = _read(folder, ".python-version").split()[:1] if ".python-version" in names else []
+    lowest, python = _interpreter(declaration.requires_python, *pinned)
+    if not (declaration.source or declaration.requirements):
+        has_python = any(name.endswith(".py") for name in names)
+        empty = 'lock-version = "1.0"\ncreated-by = "chronos"\npackages = []\n'
+        return _with_settings(empty, "", python) if has_python else b""
+    declared = hashlib.sha256(json.dumps([declaration, python]).encode()).hexdigest()
+    previous = ""
+    for lock in earlier:
+        if f'declared = "{declared}"'.encode() in lock:
+            return lock
+        previous = previous or lock.decode(errors="replace").partition(_OWN_TABLE)[0]
+    on_start()
+    return _with_settings(_resolve(folder, declaration, lowest, previous), declared, python)
+
+
+def lock_key(folder: Path, commands: Collection[str]) -> Hashable:
+    """Return a value that is equal for the commands of jobs that get the same lock."""
+    scripts = [
+        name
+        for name in _mentioned_scripts(commands)
+        if (folder / name).is_file() and _INLINE.search(_read(folder, name))
+    ]
+    return any(map(notebook_of, commands)), *scripts
+
+
+def _mentioned_scripts(commands: Iterable[str]) -> list[str]:
+    return sorted({str(PurePosixPath(path)) for text in commands for path in _SCRIPT.findall(text)})
+
+
+def _with_settings(lock: str, declared: str, python: str) -> bytes:
+    settings = f"declared = {json.dumps(declared)}\npython = {json.dumps(python)}\n"
+    return (lock + _OWN_TABLE + settings).encode()
+
+
+def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) -> _Declaration:
+    """Return what a folder declares. As with `uv run`, a script's own metadata comes first."""
+    packed = [name for name in _mentioned_scripts(commands) if name in names]
+    scripts = [*_inline_metadata(folder, packed)]
+    if scripts:
+        return _Declaration(
+            requirements=tuple(
+                str(each) for one in scripts for each in one.get("dependencies", ())
+            ),
+            requires_python=",".join(filter(None, (s.get("requires-python") for s in scripts))),
+        )
+    settings = (
+        _toml(_read(folder, "pyproject.toml"), "pyproject.toml")
+        if "pyproject.toml" in names
+        else {}
+    )
+    project, tools = settings.get("project", {}), settings.get("tool", {})
+    python = str(project.get("requires-python", ""))
+    text = json.dumps([project.get("dependencies"), tools.get("uv")], default=str)
+    for name in ("uv.lock", "pylock.toml"):
+        if name in names:
+            return _Declaration(name, text + _read(folder, name), (), python)
+    if project.get("dependencies"):
+        return _Declaration("pyproject.toml", text, (), python)
+    if "requirements.txt" in names:
+        return _Declaration(
+            "requirements.txt", _requirements(folder, "requirements.txt"), (), python
+        )
+    if (
+        tools.get("poetry", {}).get("dependencies")
+        or "environment.yml" in names
+        or "Pipfile" in names
+    ):
+        reason = "only uv.lock, pyproject.toml's [project] and requirements.txt declare packages"
+        hint = "export them to requirements.txt; an empty one uses no packages"
+        raise InvalidDocument([Problem("code", reason, hint)])
+    return _Declaration(requires_python=python)
+
+
+def _inline_metadata(folder: Path, scripts: Iterable[str]) -> Iterator[dict[str, Any]]:
+    """Yield the metadata of each script that has any (PEP 723)."""
+    for name in scripts:
+        if block := _INLINE.search(_read(folder, name)):
+            yield _toml("\n".join(line[2:] for line in block[1].splitlines()), name)
+
+
+def _requirements(folder: Path, name: str) -> str:
+    """Return a requirements file together with those that it includes."""
+    texts, waiting = dict[Path, str](), [folder / name]
+    while waiting:
+        if (path := waiting.pop().resolve()) not in texts and path.is_file():
+            texts[path] = _read(path.parent, path.name)
+            waiting += (path.parent / other for other in _INCLUDE.findall(texts[path]))
+    return "\n".join(texts.values())
+
+
+def _read(folder: Path, name: str) -> str:
+    """Return a file's text in a form that is the same in every checkout."""
+    return decode_loosely((folder / name).read_bytes()).replace("\r\n", "\n")
+
+
+def _toml(text: str, name: str) -> dict[str, Any]:
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        raise InvalidDocument([Problem("code", f"{name}: {error}", "correct its TOML")]) from None
+
+
+def _interpreter(requires_python: str, pinned: str = "") -> tuple[str, str]:
+    """Return the lowest version of Python to lock for, and the request for an interpreter.
+
+    >>> _interpreter(">=3.9"), _interpreter("", "3.12.4")
+    (('3.11', '>=3.9,>=3.11'), ('3.12', '3.12.4'))
+    """
+    if version := re.match(r"3\.\d+", pinned):
+        return version[0], pinned
+    with suppress(InvalidSpecifier):
+        allowed = SpecifierSet(requires_python)
+        for minor in _MINOR_VERSIONS:
+            if f"3.{minor}.0" in allowed or f"3.{minor}.99" in allowed:
+                return f"3.{minor}", ",".join(filter(None, (requires_python, f">=3.{minor}")))
+    reason = f"no version of Python fits requires-python = {requires_python!r}"
+    raise InvalidDocument([Problem("code", reason, "write a range such as >=3.11")])
+
+
+def _resolve(folder: Path, declaration: _Declaration, lowest: str, previous: str) -> str:
+    source, requirements = declaration.source, [*declaration.requirements]
+    export = ["export", "--locked", "--no-dev", "--no-emit-project"]
+    export += ["--no-emit-package", "chronos-client"]
+    if source == "pylock.toml":
+        return _portable(_read(folder, source))
+    if source == "uv.lock" and not requirements:
+        return _portable(_uv(folder, *export, "--format", "pylock.toml"))
+    if source == "uv.lock":  # the additional packages must fit the locked ones
+        source, requirements = "", [*requirements, _uv(folder, *export, "--no-hashes")]
+    with tempfile.TemporaryDirectory() as name:
+        extra, overrides, lock = (Path(name, file) for file in ("in.txt", "sdk.txt", "pylock.toml"))
+        extra.write_text("\n".join(requirements))
+        overrides.write_text(_SDK_OVERRIDE)
+        if previous:
+            lock.write_text(previous)
+        inputs = [*filter(None, [source]), str(extra), "--overrides", str(overrides)]
+        _uv(
+            folder,
+            "pip",
+            "compile",
+            *inputs,
+            "--universal",
+            "--python-version",
+            lowest,
+            "-o",
+            str(lock),
+        )
+        return _portable(lock.read_text())
+
+
+def _portable(lock: str) -> str:
+    """Return a lock unchanged, unless it has a package that only this machine could install."""
+    for package in _toml(lock, "the lock").get("packages", ()):
+        files = (*package.get("wheels", ()), package.get("sdist", {}), package.get("archive", {}))
+        is_local = any("path" in file or file.get("url", "").startswith("file:") for file in files)
+        if is_local or "directory" in package:
+            reason = f"the package {package.get('name')} is a path on this machine"
+            hint = "remove it: the job can import its own folder, and src in it, without installing"
+            raise InvalidDocument([Problem("code", reason, hint)])
+    return lock
+
+
+def _uv(folder: Path, *arguments: str) -> str:
+    if (uv := find_uv()) is None:
+        raise InvalidDocument([Problem("code", "uv is needed to lock packages", "pip install uv")])
+    line = [str(uv), *arguments, "--no-header", "--no-progress", "--color", "never"]
+    try:
+        done = subprocess.run(  # the arguments are not passed to a shell
+            line, cwd=folder, capture_output=True, text=True, timeout=LOCK_TIMEOUT_S, check=False
+        )
+    except subprocess.TimeoutExpired:
+        reason = f"its packages could not be locked within {LOCK_TIMEOUT_S} s"
+        raise InvalidDocument([Problem("code", reason, "check the package index")]) from None
+    if done.returncode:
+        message = " ".join((done.stderr.partition("error: ")[2] or done.stderr).split())
+        reason = f"its packages cannot be locked: {message[:1_000]}"
+        raise InvalidDocument([Problem("code", reason, "correct the declared packages")])
+    return done.stdout

@@ -1,0 +1,34 @@
+"""The code that jobs bring, and the files that runs leave."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from app.feature import Command, Feature, Routes, Service
+
+if TYPE_CHECKING:
+    from app.node.context import NodeContext
+
+
+def _has_content(node: NodeContext) -> bool:
+    """A node that has none, such as a new one, learns of it when the others have logs."""
+    reports = node.tasks.reports.values()
+    return node.dispatch.contents.is_in_use or any(report.has_logs for report in reports)
+
+
+FEATURE = Feature(
+    requires=("executions", "logs", "work"),
+    routes=(
+        Routes("api:router", under=("/api/v1/executions/*/files",)),
+        Routes("code_api:router", under=("/api/v1/jobs/*/code", "/api/v1/code")),
+        Routes("worker_api:router", under=("/api/v1/workers/*/attempts",)),
+        Routes("internal_api:router", under=("/internal/content",)),
+    ),
+    public_paths=(re.compile(r"/internal/content(?:/.*)?"),),
+    commands=(Command("run files", "cli:files"), Command("job code", "cli:code")),
+    services=(
+        Service("file-maintenance", "maintenance:Maintenance", on="every node", when=_has_content),
+    ),
+    setup="wiring:setup",
+)

@@ -1,0 +1,83 @@
+"""Routes that list and download the files of runs."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, services_of
+from app.api.envelope import errors
+from app.api.problems import Refusal, Reply, answer, not_found
+from app.api.routing import ApiRouter
+from app.features.executions.queries import catch_up, find_execution
+from app.features.files import schemas
+from app.features.files.transfers import DOWNLOAD, download, require
+from app.node.services import Services
+from engine.files.store import Area, ContentId
+from engine.history.queries.run_files import RunFile, files_of, step_runs
+from engine.model.validation.reader import one_of
+
+router = ApiRouter(
+    prefix="/api/v1/executions",
+    needs="execution:read",
+    tags=["executions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+async def files_of_run(services: Services, execution_id: str) -> list[RunFile]:
+    """Return the files of a run that the caller may see. An open workflow has its steps' so far."""
+    await find_execution(services, execution_id)
+    open_run = services.view.execution(execution_id)
+    await catch_up(services)
+
+    def find() -> list[RunFile]:
+        history = services.history
+        if open_run is None:
+            return files_of(history, {"": execution_id})
+        steps = step_runs(history, execution_id, open_run.replay_of, open_run.full_context.work)
+        return files_of(history, {step.folder: step.execution_id for step in steps})
+
+    return await run_in_threadpool(find)
+
+
+def file_document(found: RunFile) -> schemas.RunFile:
+    return {
+        "name": found.path,
+        "size_bytes": found.file.size_bytes,
+        "digest": found.file.digest or None,
+        "problem": found.file.problem or None,
+        "execution_id": found.execution_id,
+    }
+
+
+@router.get("/{execution_id}/files", responses=errors(400, 404))
+async def list_run_files(request: Request, execution_id: str) -> Reply[schemas.RunFiles]:
+    """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's steps."""
+    files = await files_of_run(services_of(request), execution_id)
+    return answer({"files": [*map(file_document, files)]})
+
+
+@router.get(
+    "/{execution_id}/files/download",
+    response_class=Response,
+    responses=DOWNLOAD | errors(400, 404, 503),
+)
+async def download_run_file(
+    request: Request,
+    execution_id: str,
+    name: Annotated[str, Query(description="The file's name, as it is listed.")],
+) -> Response:
+    """Download a file of a run. The header `Range` selects a part."""
+    files = {found.path: found for found in await files_of_run(services_of(request), execution_id)}
+    if (found := files.get(name)) is None:
+        raise not_found("file", name, one_of(name, [*files]) if files else "the run has no files")
+    if found.file.problem:
+        raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
+    content = ContentId(Area.FILES, found.namespace, found.file.digest)
+    await require(request, content, found.file.size_bytes, f"the file {name}")
+    return download(request, content, name)

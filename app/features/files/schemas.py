@@ -1,0 +1,81 @@
+"""The responses of the routes for code and files."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from app.api.envelope import ResponseModel
+
+
+class ReceivedContent(ResponseModel):
+    """How much of an upload a node has. The next piece starts there."""
+
+    received_bytes: int
+
+
+class RunFile(ResponseModel):
+    """A file that a run has left in `CHRONOS_FILES`."""
+
+    name: str
+    """Its path in that folder. For a workflow, the path begins with the step."""
+    size_bytes: int
+    digest: str | None
+    """The SHA-256 hash of its content, or null if it was withheld."""
+    problem: str | None
+    """Why the file was withheld."""
+    execution_id: str
+    """The run that wrote it, which for a workflow is the run of a step."""
+
+
+class RunFiles(ResponseModel):
+    """The files of a run's last attempt, ordered by name."""
+
+    files: list[RunFile]
+
+
+class CodeFile(ResponseModel):
+    """A file of a job's code."""
+
+    name: str
+    size_bytes: int
+
+
+class JobCode(ResponseModel):
+    """The code of one version of a job."""
+
+    version: int
+    digest: str
+    """The SHA-256 hash of the packed code."""
+    commit: str | None
+    """The Git commit at which this code was first applied."""
+    dirty: bool
+    """Whether the folder had changes that were not in that commit."""
+    files: list[CodeFile]
+    packages: dict[str, str]
+    """The locked version of each Python package. Several are separated by commas."""
+
+
+class FileChange(ResponseModel):
+    """A file in which the code of two versions differs."""
+
+    name: str
+    change: Literal["added", "removed", "changed"]
+    diff: str
+    """The unified diff, or a line that says why there is none."""
+
+
+class PackageChange(ResponseModel):
+    """A package in which the code of two versions differs."""
+
+    name: str
+    before: str | None
+    after: str | None
+
+
+class CodeChanges(ResponseModel):
+    """The differences between the code of two versions of a job."""
+
+    from_version: int
+    to_version: int
+    files: list[FileChange]
+    packages: list[PackageChange]

@@ -1,0 +1,32 @@
+"""Connects the store to writes, commands and disk space. Nothing is imported before it is used."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from app.node.context import NodeContext
+    from engine.dispatch.protocols.command import ClusterFiles
+    from engine.model.jobs.job import JobSpec
+
+
+def setup(node: NodeContext) -> None:
+    async def store_code(spec: JobSpec, before: JobSpec | None) -> None:
+        from app.features.files.copier import ContentCopier
+
+        await node.get(ContentCopier).store_code(spec, before)
+
+    def cluster_files() -> ClusterFiles:
+        from app.features.files.node_files import NodeFiles
+
+        return node.get(NodeFiles)
+
+    def make_room() -> None:
+        if node.dispatch.contents.is_in_use:
+            from app.features.files.eviction import delete_oldest_content
+
+            delete_oldest_content(node)
+
+    node.hooks.store_code = store_code
+    node.hooks.cluster_files = cluster_files
+    node.hooks.make_room = make_room

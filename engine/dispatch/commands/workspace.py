@@ -1,0 +1,269 @@
+"""The folders of one attempt: its code, the files that it reads, and the files that it leaves."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import shlex
+import time
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path, PurePosixPath
+from typing import Final, NamedTuple, Protocol, TypeAlias
+
+from msgspec import structs
+
+from engine.core.errors import ChronosError
+from engine.dispatch.commands.environments import Environments
+from engine.dispatch.commands.launch import Account, Mount, Refused, own_account, with_search_path
+from engine.dispatch.commands.order import Order, Ran, UpstreamFile
+from engine.dispatch.commands.work_area import WorkArea, hand_over, remove_tree
+from engine.files.names import name_problem
+from engine.logs.writer import LogWriter
+from engine.model.jobs.code import notebook_of
+from engine.model.jobs.job import UPSTREAM_VARIABLE
+from engine.model.runs.report import FILES_VARIABLE, AttemptReport
+from engine.model.targets.command import Command
+
+CODE_VARIABLE: Final = "CHRONOS_CODE"
+_SECTION: Final = "runs"
+_FOLDERS: Final = {FILES_VARIABLE: "files", UPSTREAM_VARIABLE: "upstream", CODE_VARIABLE: "code"}
+_NO_FOLDER: Final = "/dev/null/files"
+"""Makes every write fail. With an empty variable, a script would write to the root directory."""
+
+Installer: TypeAlias = Callable[[Order, Command, Sequence[Mount]], Awaitable[Ran]]
+
+
+class ContentSource(Protocol):
+    """Connects the commands of a node or a worker with the cluster's code and files."""
+
+    async def code_archive(self, order: Order) -> Path:
+        """Return the path of an order's packed code on this machine, or raise `ChronosError`."""
+
+    async def copy_upstream(self, order: Order, file: UpstreamFile, target: Path) -> None:
+        """Write a file that an order needs to a new path, or raise `ChronosError`."""
+
+    def save(self, order: Order, chunks: Iterable[bytes]) -> str:
+        """Store a file of an order, and return its hash. It blocks, and raises `OSError`."""
+
+
+class Prepared(NamedTuple):
+    """A command that is ready to start. The order has the time that is left for it."""
+
+    order: Order
+    command: Command
+    mounts: list[Mount]
+
+
+class Workspace:
+    """The folders of an attempt, whose names are `base` with a suffix.
+
+    Attributes:
+        error: why the folders could not be created, if they could not.
+    """
+
+    def __init__(self, owner: Workspaces, order: Order, base: Path, account: Account):
+        self._environments = owner.environments
+        self._source = owner.source
+        self._order = order
+        self._base = base
+        self._account = account
+        self._variables: list[str] = []
+        """The variables whose folders exist."""
+        self.error = ""
+
+    def _folder(self, variable: str) -> Path:
+        return Path(f"{self._base}.{_FOLDERS[variable]}")
+
+    def _create(self, variable: str) -> Path:
+        """Create the folder that a variable names. It belongs to Chronos until it is filled."""
+        folder = self._folder(variable)
+        try:
+            folder.mkdir(mode=0o700)
+        except FileExistsError:  # the attempt was assigned twice
+            remove_tree(folder)
+            folder.mkdir(mode=0o700)
+        self._variables.append(variable)
+        return folder
+
+    def open(self) -> None:
+        """Create the folder for the command's files."""
+        hand_over(self._create(FILES_VARIABLE), self._account)
+
+    def reopen(self) -> bool:
+        """Take over the folders that exist, and return whether there are any."""
+        self._variables = [name for name in _FOLDERS if os.path.isdir(self._folder(name))]
+        return bool(self._variables)
+
+    async def prepare(self, command: Command, log: LogWriter, install: Installer) -> Prepared:
+        """Provide the code, its packages and the upstream files. That counts toward the timeout.
+
+        Raises:
+            Refused: a file that the command needs was never stored.
+            InstallationFailed: a package cannot be installed.
+            ChronosError: the code or a file is not available.
+            OSError: the folders cannot be written.
+        """
+        order = self._order
+        if not order.code and order.upstream is None:
+            return Prepared(order, self._with_folders(command), [*self._mounts().values()])
+        if self.error:
+            raise OSError(f"its folders {self.error}")
+        deadline_s = time.monotonic() + order.timeout_us / 1e6
+
+        def remaining() -> Order:
+            left_us = round((deadline_s - time.monotonic()) * 1e6)
+            return structs.replace(order, timeout_us=max(1, left_us))
+
+        async def run_installer(installer: Command, mounts: Sequence[Mount]) -> Ran:
+            if not log.written:
+                log.notice("[installing the job's packages, which later runs reuse]")
+            return await install(remaining(), installer, mounts)
+
+        if order.upstream is not None:
+            await self._fetch_upstream(order.upstream)
+        lock, shared = b"", list[Mount]()
+        if order.code:
+            lock = await asyncio.to_thread(self._unpack, await self._source.code_archive(order))
+        if lock:
+            environment = await self._environments.provide(
+                lock, order.namespace, command, self._account, run_installer
+            )
+            command, shared = environment.applied_to(command), [environment.home, environment.tools]
+        return Prepared(
+            remaining(), self._with_folders(command), [*self._mounts().values(), *shared]
+        )
+
+    async def _fetch_upstream(self, files: Sequence[UpstreamFile]) -> None:
+        for file in files:
+            if file.problem:
+                raise Refused(
+                    f"the upstream file {file.path} was not stored, because {file.problem}; "
+                    "fix the run that writes it, and repeat that run"
+                )
+        folder = self._create(UPSTREAM_VARIABLE)
+        for file in files:
+            if problem := name_problem(file.path):
+                raise Refused(f"an upstream file cannot be written, because {problem}")
+            (folder / file.path).parent.mkdir(parents=True, exist_ok=True)
+            try:
+                await self._source.copy_upstream(self._order, file, folder / file.path)
+            except ChronosError as error:
+                raise ChronosError(f"the upstream file {file.path} is missing: {error}") from error
+        for path in (*folder.rglob("*"), folder):
+            hand_over(path, self._account)
+
+    def _unpack(self, path: Path) -> bytes:
+        """Unpack the code, and return its lock, or nothing if it needs no environment."""
+        from engine.files.code_archive import LOCK, open_archive  # few jobs have code
+
+        folder, account = self._create(CODE_VARIABLE), self._account
+        with open_archive(path) as archive:
+            archive.unpack(folder, (account.uid, account.gid) if account.is_other_user else None)
+            hand_over(folder, account)
+            return archive.read(LOCK) if LOCK in archive.members else b""
+
+    def _mounts(self) -> dict[str, Mount]:
+        return {
+            name: Mount(self._folder(name), _FOLDERS[name], is_writable=name != UPSTREAM_VARIABLE)
+            for name in self._variables
+        }
+
+    def _with_folders(self, command: Command) -> Command:
+        """Return a command with the variables for the folders. With code, it starts there."""
+        paths = {name: mount.path_for(command) for name, mount in self._mounts().items()}
+        env = {FILES_VARIABLE: _NO_FOLDER, **paths, **command.env}
+        if not (code := paths.get(CODE_VARIABLE)):
+            return command.model_copy(update={"env": env})
+        env = with_search_path(env, "PYTHONPATH", code, f"{code}/src")
+        run = _notebook_command(path) if (path := notebook_of(command.run)) else command.run
+        update = {"env": env, "directory": command.directory or code, "run": run}
+        return command.model_copy(update=update)
+
+    async def with_files(self, report: AttemptReport, *, knows_secrets: bool) -> AttemptReport:
+        """Store what the command has left, and return the report with those files."""
+        if self.error:
+            return report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
+        if FILES_VARIABLE not in self._variables:
+            return report
+        folder = self._folder(FILES_VARIABLE)
+        try:
+            folder.rmdir()  # most commands leave nothing
+        except FileNotFoundError:
+            return report
+        except OSError:
+            from engine.dispatch.commands.result_files import store_files
+
+            save = partial(self._source.save, self._order) if knows_secrets else _cannot_check
+            secrets = self._order.redacted_texts
+            try:
+                return report.with_files(
+                    await asyncio.to_thread(store_files, folder, secrets, save)
+                )
+            except OSError as error:
+                return report.with_warnings(f"{FILES_VARIABLE} cannot be read: {error.strerror}")
+        self._variables.remove(FILES_VARIABLE)
+        return report
+
+    def remove_soon(self) -> None:
+        """Delete the folders in the background, once the caller has recorded the result."""
+        if folders := [*map(self._folder, self._variables)]:
+            loop = asyncio.get_running_loop()
+            loop.call_soon(loop.run_in_executor, None, _remove_all, folders)
+
+
+class Workspaces:
+    """Creates the workspaces of a machine, and deletes those that a crash has left behind.
+
+    Args:
+        sdk: the folder of the package `chronos_client`, which jobs with code can import.
+    """
+
+    def __init__(self, area: WorkArea, source: ContentSource, sdk: Path | None = None):
+        self.area = area
+        self.source = source
+        self.environments = Environments(area, sdk)
+
+    def create(self, order: Order, account: Account) -> Workspace:
+        """Return a new workspace. A plain command can run even if its folder cannot be created."""
+        section = self.area.root_for(account) / _SECTION
+        workspace = Workspace(self, order, section / str(order.log_id), account)
+        try:
+            self.area.section(_SECTION, account)
+            workspace.open()
+        except OSError as error:
+            workspace.error = f"could not be created in {section}: {error.strerror}"
+        return workspace
+
+    def find(self, order: Order) -> Workspace | None:
+        """Return the workspace in which an earlier worker started a command, if it made one."""
+        for root in self.area.roots:
+            workspace = Workspace(self, order, root / _SECTION / str(order.log_id), own_account())
+            if workspace.reopen():
+                return workspace
+        return None
+
+    def remove_abandoned(self, running: Collection[str] = ()) -> None:
+        """Delete the workspaces of all attempts but the `running` ones. This blocks."""
+        for root in self.area.roots:
+            with suppress(OSError):
+                folders = (root / _SECTION).iterdir()
+                _remove_all([folder for folder in folders if folder.stem not in running])
+
+
+def _notebook_command(path: str) -> str:
+    """Return the command that runs a notebook in its folder, and keeps it even if a cell fails."""
+    notebook = PurePosixPath(path)
+    folder, name = shlex.quote(f"./{notebook.parent}"), shlex.quote(notebook.name)
+    options = '--kernel python3 --log-output --no-progress-bar -r day "$CHRONOS_DATE"'
+    return f'cd {folder} && exec papermill ./{name} "${FILES_VARIABLE}"/{name} {options}'
+
+
+def _cannot_check(chunks: Iterable[bytes]) -> str:
+    raise OSError(0, "its worker was away, and could not search it for secrets")
+
+
+def _remove_all(folders: Iterable[Path]) -> None:
+    for folder in folders:
+        remove_tree(folder)

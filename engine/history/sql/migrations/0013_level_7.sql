@@ -1,0 +1,13 @@
+CREATE TABLE run_files (
+    raft_index BIGINT,
+    raft_pos INTEGER,
+    recorded_at TIMESTAMP,
+    execution_id VARCHAR,
+    job_id VARCHAR,
+    namespace VARCHAR,
+    attempt INTEGER,
+    name VARCHAR,
+    size_bytes BIGINT,
+    digest VARCHAR,
+    problem VARCHAR
+);

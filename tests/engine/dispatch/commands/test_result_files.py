@@ -1,0 +1,64 @@
+"""Which of the files that a command leaves are stored."""
+
+import base64
+import hashlib
+import json
+import os
+
+import pytest
+
+from engine.core import limits
+from engine.dispatch.commands.result_files import HAS_SECRET, store_files
+from engine.files.store import CHUNK_BYTES
+from tests.kit.projects import write_files
+
+SECRET = 'long-"secret"-with/<signs>'
+
+
+def problems(folder, *secrets):
+    """Store a folder, and return the problem of each file. A stored file has none."""
+    files = store_files(
+        folder, secrets, lambda chunks: hashlib.sha256(b"".join(chunks)).hexdigest()
+    )
+    for file in files:
+        assert (
+            file.problem
+            or file.digest == hashlib.sha256((folder / file.name).read_bytes()).hexdigest()
+        )
+    return {file.name: file.problem for file in files}
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        json.dumps({"token": SECRET}).encode(),
+        bytes(CHUNK_BYTES - 5) + SECRET.encode(),
+        SECRET.encode("utf-16"),
+        base64.b64encode(f"user:{SECRET}".encode()),
+        b"password=hunter22",
+    ],
+    ids=["json", "across-chunks", "utf-16", "base64", "part-of-url"],
+)
+def test_a_file_with_a_secret_is_withheld(tmp_path, content):
+    write_files(tmp_path, {"leak": content, "fine": "long-secret"})
+    found = problems(tmp_path, SECRET, "postgres://etl:hunter22@db/shop")
+    assert found == {"fine": "", "leak": HAS_SECRET}
+
+
+def test_only_regular_files_with_plain_names_are_stored(tmp_path):
+    write_files(tmp_path, {"a/März 1.csv": "1", "empty": "", "line\nbreak": "", "hunter22.txt": ""})
+    (tmp_path / "file-link").symlink_to("/etc/hosts")
+    (tmp_path / "folder-link").symlink_to("/etc")
+    os.mkfifo(tmp_path / "pipe")
+    found = problems(tmp_path, "hunter22")
+    assert [name for name, problem in found.items() if not problem] == ["empty", "a/März 1.csv"]
+    assert {"***.txt", "file-link", "folder-link", "line\ufffdbreak", "pipe"} < found.keys()
+
+
+def test_files_beyond_the_limits_are_withheld(tmp_path):
+    write_files(tmp_path, {f"{number:04}": "" for number in range(limits.RUN_FILES.maximum + 5)})
+    os.truncate(tmp_path / "0001", limits.RUN_FILES_SIZE.maximum + 1)
+    withheld = {name: problem for name, problem in problems(tmp_path).items() if problem}
+    assert withheld.keys() == {"0001", "1000"}
+    assert limits.RUN_FILES_SIZE.amount in withheld["0001"]
+    assert limits.RUN_FILES.amount in withheld["1000"]

@@ -1,0 +1,19 @@
+"""Valid requests for this feature's routes. See `tests/kit/routes/cases.py`."""
+
+import hashlib
+
+from tests.kit.routes.requests import Case
+
+DIGEST = hashlib.sha256(b"a").hexdigest()
+CONTENT = f"workers/$worker/attempts/$run/1/content/{DIGEST}"
+
+CASES = {
+    "list_run_files": Case("executions/$run/files"),
+    "download_run_file": Case("executions/$run/files/download?name=a", status=404),
+    "upload_code": Case(f"code/default/{DIGEST}?size=1", b"a"),
+    "read_code": Case("jobs/$job/code", status=404),
+    "download_code": Case("jobs/$job/code/download", status=404),
+    "read_code_changes": Case("jobs/$job/code/changes?from_version=1"),
+    "download_attempt_content": Case(CONTENT, status=404),
+    "upload_attempt_content": Case(f"{CONTENT}?size=1", b"a", status=404),
+}

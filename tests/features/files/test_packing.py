@@ -1,0 +1,169 @@
+"""Which files and packages of a folder become a job's code."""
+
+import io
+import os
+import subprocess
+import tomllib
+
+import pytest
+
+from app.cli.command_warnings import command_warnings
+from app.client.code_files import select_files
+from app.client.code_lock import lock_of
+from app.client.code_packing import pack
+from engine.core import limits
+from engine.core.errors import InvalidDocument
+from engine.files.uv import find_uv
+from tests.kit.projects import package_index, write_files
+
+KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\n" + "b3BlbnNzaC1rZXk" * 4
+PROJECT = '[project]\nname = "sales"\nversion = "1"\ndependencies = ["tiny"]\n'
+INLINE = '# /// script\r\n# dependencies = ["tiny", "chronos-client"]\r\n# ///\r\n'
+
+
+def names(folder):
+    return [file.name for file in select_files(folder).files]
+
+
+def locked(folder, *commands, earlier=()):
+    lock = lock_of(folder, names(folder), commands, earlier)
+    return {each["name"]: each["version"] for each in tomllib.loads(lock.decode())["packages"]}
+
+
+@pytest.fixture
+def index(tmp_path_factory, monkeypatch):
+    with package_index(tmp_path_factory.mktemp("index") / "simple", monkeypatch) as index:
+        for name in ("tiny", "httpx", "papermill", "ipykernel", "chronos_client"):
+            index.publish(name, "1.0")
+        yield index
+
+
+def test_ignore_files_apply_as_in_git(tmp_path):
+    write_files(
+        tmp_path,
+        {
+            ".git/HEAD": "",
+            ".gitignore": "*.csv\n/top.txt\nbuild/\n",
+            "job/.gitignore": "model.pkl\r\nold.pkl\r\n".encode("utf-16"),
+            "job/.chronosignore": "!model.pkl\nnotes/\n!\n",
+            "job/lib/.gitignore": "!seed.csv",
+        }
+        | dict.fromkeys(
+            ["job/a.csv", "job/old.pkl", "job/build/x", "job/notes/x", "job/__pycache__/x"], ""
+        )
+        | dict.fromkeys(["job/any-name/pyvenv.cfg", "job/any-name/bin/python"], "")
+        | dict.fromkeys(["job/top.txt", "job/model.pkl", "job/lib/seed.csv"], ""),
+    )
+    packed = [name for name in names(tmp_path / "job") if "ignore" not in name]
+    assert packed == ["lib/seed.csv", "model.pkl", "top.txt"]
+
+
+def test_secrets_and_links_out_of_the_folder_are_left_out_and_reported(tmp_path):
+    folder = tmp_path / "job"
+    secrets = {
+        ".env": "A=1",
+        "prod.env": "A=1",
+        "id": KEY,
+        "account.json": KEY.replace("\n", "\\n"),
+    }
+    write_files(folder, secrets | {".env.example": "A=", "lib/a": "1", "../outside": "2"})
+    links = {"in": "lib", "out": "../outside", "lib/loop": "..", "env": ".env", "broken": "none"}
+    for name, target in links.items():
+        (folder / name).symlink_to(target)
+    os.mkfifo(folder / "pipe")
+    assert names(folder) == [".env.example", "in/a", "lib/a"]
+    left_out = {*secrets, *links, "in/loop", "pipe"} - {"in"}
+    assert select_files(folder).left_out.keys() == left_out
+
+
+def test_a_new_schedule_is_not_new_code(tmp_path):
+    digests = set()
+    for schedule in ("@daily", "@hourly"):
+        document = f"name: a\nschedule: '{schedule}'\ncode: .\ncommand: ls\n"
+        write_files(tmp_path, {"a.yaml": document, "dbt_project.yml": "name: sales"})
+        digests.add(pack(tmp_path, ["ls"], io.BytesIO()).code.digest)
+    assert (len(digests), names(tmp_path)) == (1, ["dbt_project.yml"])
+
+
+def test_a_folder_that_is_too_large_is_refused_without_reading_it(tmp_path):
+    write_files(tmp_path, {"main.py": "", "data/all.parquet": ""})
+    os.truncate(tmp_path / "data/all.parquet", limits.CODE_SIZE.maximum)
+    assert len(names(tmp_path)) == 2
+    os.truncate(tmp_path / "data/all.parquet", 50 * 10**9)
+    with pytest.raises(InvalidDocument, match=r"256 MiB .* data/all.parquet \(50 GB\)"):
+        names(tmp_path)
+
+
+def test_too_many_files_are_refused_with_their_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr(limits, "CODE_FILES", limits.CODE_FILES._replace(maximum=3))
+    write_files(tmp_path, {f"images/cats/{number}": "" for number in range(9)})
+    with pytest.raises(InvalidDocument, match=r"3 files .* images/cats"):
+        names(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("files", "command", "expected"),
+    [
+        ({"main.py": ""}, "python main.py", []),
+        ({"pyproject.toml": PROJECT}, "dbt run", ["tiny"]),
+        ({"requirements.txt": "-r a.txt", "a.txt": "tiny\r\n".encode("utf-16")}, "x", ["tiny"]),
+        ({"main.py": INLINE, "requirements.txt": "none"}, "python ./main.py", ["httpx", "tiny"]),
+        ({"requirements.txt": "tiny"}, "a.ipynb", ["ipykernel", "papermill", "tiny"]),
+    ],
+)
+def test_declared_packages_are_locked(tmp_path, index, files, command, expected):
+    write_files(tmp_path, files)
+    assert [*locked(tmp_path, command)] == expected
+
+
+def test_a_new_package_leaves_the_others_at_their_versions(tmp_path, index):
+    write_files(tmp_path, {"requirements.txt": "tiny"})
+    earlier = lock_of(tmp_path, ["requirements.txt"], [])
+    index.publish("tiny", "2.0")
+    write_files(tmp_path, {"requirements.txt": "tiny\nhttpx"})
+    assert locked(tmp_path, earlier=[earlier]) == {"httpx": "1.0", "tiny": "1.0"}
+
+
+def test_the_users_own_lock_decides(tmp_path, index):
+    write_files(tmp_path, {"pyproject.toml": PROJECT})
+    subprocess.run([find_uv(), "lock", "--quiet"], cwd=tmp_path, check=True)
+    index.publish("tiny", "2.0")
+    assert locked(tmp_path) == {"tiny": "1.0"}
+    assert locked(tmp_path, "a.ipynb")["tiny"] == "1.0"
+    write_files(tmp_path, {"pyproject.toml": PROJECT.replace("tiny", "httpx")})
+    with pytest.raises(InvalidDocument, match="uv lock"):
+        locked(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("files", "cause"),
+    [
+        ({"requirements.txt": "pandsa"}, "pandsa"),
+        ({"pyproject.toml": "[project"}, "pyproject.toml"),
+        ({"environment.yml": "dependencies: [pandas]"}, "export them to requirements.txt"),
+    ],
+)
+def test_packages_that_cannot_be_locked_are_refused(tmp_path, index, files, cause):
+    write_files(tmp_path, files)
+    with pytest.raises(InvalidDocument, match=cause):
+        locked(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("mytool --all", ["will not be found", "/bin/mytool"]),
+        ("sh train.sh", ["starts in its user's home", "--code ."]),
+        ("cat /etc/hosts", ["but your shell runs"]),
+        ("/no/such/tool", ["does not exist"]),
+        ("cd /tmp && mytool", []),
+        ("sh -c true", []),
+    ],
+)
+def test_a_program_that_the_job_will_not_find_gets_a_warning(tmp_path, monkeypatch, line, expected):
+    write_files(tmp_path, {"bin/mytool": "#!/bin/sh", "bin/cat": "#!/bin/sh", "train.sh": ""})
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:/usr/bin:/bin")
+    warnings = " ".join(command_warnings(line, "", {}, is_here=True))
+    assert bool(warnings) == bool(expected)
+    assert all(part in warnings for part in expected)
