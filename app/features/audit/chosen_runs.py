@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
@@ -10,10 +10,12 @@ from typing import Final, NamedTuple
 import duckdb
 
 from app.api.problems import not_found
+from app.features.logs.redacted_files import contains, files_by_run
 from app.node.context import NodeContext
 from engine.core import limits
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.files.store import ContentId
 from engine.history.retention.cold_archive import TABLES, load_cold_rows
 from engine.history.retention.expiry import OWNER_ID, bind_condition, protected_runs
 from engine.history.retention.policy import LegalHoldScope
@@ -112,7 +114,7 @@ def search(
     is_limited: bool,
     read_us: int = FOREVER_US,
 ) -> SearchResult:
-    """Search the rows and logs of the selected runs. After `read_us`, logs count as unread.
+    """Search the rows, logs and files of the selected runs. After `read_us`, logs count as unread.
 
     Raises:
         Refusal: NOT_FOUND for a run or namespace that has no record.
@@ -138,6 +140,7 @@ def search(
         changed = 0
         db.execute(_CHOSEN)
         while rows := db.fetchmany(PAGE_ROWS):
+            files = files_by_run(node, [row[0] for row in rows])
             for run in map(ChosenRun._make, rows):
                 if run.id in steps:
                     result.unfinished.append(run)
@@ -145,6 +148,8 @@ def search(
                 match = Match(run, examples.get(run.id, ""), 0, len(run.logged))
                 if node.clock.monotonic_us() < deadline_us:
                     match = _search_logs(node, run, replacer, match.example)
+                    example = match.example or _search_files(node, files.get(run.id, {}), replacer)
+                    match = match._replace(example=example)
                 if match.example or match.unread_logs:
                     result.matches.append(match)
                     changed += not run.is_held
@@ -153,6 +158,13 @@ def search(
         result.incidents = dict(db.execute(_INCIDENTS).fetchall())
     result.unfinished += _selected_open_runs(node, open_runs, selection, held)
     return result
+
+
+def _search_files(node: NodeContext, files: Mapping[ContentId, str], replacer: Replacer) -> str:
+    """Return the example for a run of which only a file has the text, or ""."""
+    store = node.dispatch.contents
+    found = (name for content, name in files.items() if contains(store.path(content), replacer))
+    return next((f"the file {replacer.replace(name)} is deleted" for name in found), "")
 
 
 def _selected_open_runs(

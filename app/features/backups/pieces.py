@@ -37,6 +37,7 @@ _NAME: Final = re.compile(r"(\d{8}T\d{6}Z)/(state|rows|log)-(\d{18})-(\d{18})-(\
 
 
 _MODULE: Final = re.compile(r"(\d{8}T\d{6}Z)/module-([0-9a-f]{64})")
+_CODE: Final = re.compile(r"(\d{8}T\d{6}Z)/code-([^/]+)-([0-9a-f]{64})")
 _IDENTITY: Final = re.compile(r"(\d{8}T\d{6}Z)/cluster-(\w+)")
 _lines = msgspec.msgpack.Decoder(list[Line])
 
@@ -73,6 +74,17 @@ class Module(NamedTuple):
         return f"module-{self.digest}"
 
 
+class PackedCode(NamedTuple):
+    """The code of a job, stored in a backup."""
+
+    namespace: str
+    digest: str
+
+    @property
+    def name(self) -> str:
+        return f"code-{self.namespace}-{self.digest}"
+
+
 class Identity(NamedTuple):
     """The file with the `Membership` of the cluster that wrote a chain."""
 
@@ -92,6 +104,7 @@ class Chain:
     rows: list[Piece] = field(default_factory=list)
     log: list[Piece] = field(default_factory=list)
     modules: set[str] = field(default_factory=set)
+    code: set[PackedCode] = field(default_factory=set)
     size: int = 0
     log_id: str = ""
     """Identifies the Raft log that it copies. Chains of older releases have none."""
@@ -162,6 +175,10 @@ def chains_of(files: Iterable[tuple[str, int]]) -> list[Chain]:
             chain = chains[match[1]]
             chain.name, chain.size = match[1], chain.size + size
             chain.modules.add(match[2])
+        elif match := _CODE.fullmatch(path):
+            chain = chains[match[1]]
+            chain.name, chain.size = match[1], chain.size + size
+            chain.code.add(PackedCode(match[2], match[3]))
         elif match := _IDENTITY.fullmatch(path):
             chain = chains[match[1]]
             chain.name, chain.log_id = match.groups()

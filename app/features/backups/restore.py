@@ -20,6 +20,7 @@ from engine.core.errors import CorruptData
 from engine.core.ids import Instant, new_request_id
 from engine.core.version import LEVEL
 from engine.federation.register import Register
+from engine.files.store import Area, ContentStore, chunks_of
 from engine.history.store import History
 from engine.model.resource import PLUGIN, REGION
 from engine.raft.membership import StoredMembership, write_membership
@@ -106,6 +107,7 @@ def restore(
         if erased := replica.view.erased_names():
             history.forget(erased)  # the backed-up rows may predate the erasure
         _put_modules(storage, chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
+        _put_code(storage, chain, data_dir)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
         write_membership(data_dir / "raft", StoredMembership(identity))
     finally:
@@ -120,6 +122,16 @@ def _put_modules(storage: Storage, chain: Chain, named: Iterable[str], data_dir:
         name = f"{chain.name}/{Module(digest).name}"
         with storage.local(name) as path:
             if files.store(path.read_bytes()) != digest:
+                raise CorruptData(f"the backup file {name} is damaged")
+
+
+def _put_code(storage: Storage, chain: Chain, data_dir: Path) -> None:
+    """Restore the code of jobs. The node deletes any that is newer than the restored state."""
+    store = ContentStore(data_dir, SystemClock())
+    for code in sorted(chain.code):
+        name = f"{chain.name}/{code.name}"
+        with storage.local(name) as path, path.open("rb") as file:
+            if store.add(Area.CODE, code.namespace, chunks_of(file)).digest != code.digest:
                 raise CorruptData(f"the backup file {name} is damaged")
 
 

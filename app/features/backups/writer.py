@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -33,6 +33,7 @@ from app.features.backups.pieces import (
     Chain,
     Identity,
     Module,
+    PackedCode,
     Piece,
     RestorePlan,
     chain_name,
@@ -83,6 +84,12 @@ HISTORY_TIMEOUT_S: Final = 60.0
 
 CopyState = Callable[[Path], Awaitable[int]]
 """A function that writes the current state to a file and returns its last log index."""
+FindCode = Callable[[], Awaitable[Mapping[PackedCode, Path]]]
+"""A function that returns the files on this node with the code of all jobs."""
+
+
+async def _no_code() -> Mapping[PackedCode, Path]:
+    return {}
 
 
 def is_snapshot_due(spec: BackupSpec, progress: BackupProgress, now_us: Instant) -> bool:
@@ -107,7 +114,9 @@ class BackupUploader:
         self._task = task
         self._folder = folder
 
-    async def send(self, chain: str, piece: Piece | Module | Identity, data: bytes = b"") -> None:
+    async def send(
+        self, chain: str, piece: Piece | Module | PackedCode | Identity, data: bytes = b""
+    ) -> None:
         """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
         if data:
             await asyncio.to_thread((self._folder / piece.name).write_bytes, data)
@@ -145,6 +154,7 @@ class BackupWriter:
         modules: the plugin modules, of which the log holds only digests.
         folder: the staging directory for files that are being uploaded.
         allowed: the only local directories in which backups may be stored.
+        find_code: finds the code of jobs, of which the log also holds only digests.
     """
 
     def __init__(
@@ -162,7 +172,9 @@ class BackupWriter:
         modules: ModuleFiles,
         folder: Path,
         allowed: Sequence[Path],
+        find_code: FindCode = _no_code,
     ):
+        self._find_code = find_code
         self._node = node
         self._store = store
         self._history = history
@@ -305,8 +317,9 @@ class BackupWriter:
         index = await self._copy_state(folder / STATE)
         point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
         await self._copy_modules(carrier, chain)
+        await self._copy_code(carrier, chain)
         if archived.through:
-            await self._copy_log(carrier, archived, point)
+            await self._copy_log(carrier, chain, archived, point)
         await self._copy_history(carrier, archived, point)
         (folder / STATE).rename(folder / point.name)
         await carrier.send(chain.name, point)
@@ -377,10 +390,14 @@ class BackupWriter:
         self, carrier: BackupUploader, chain: Chain, archived: BackupProgress
     ) -> BackupProgress | None:
         await self._copy_modules(carrier, chain)
-        return await self._copy_log(carrier, archived)
+        return await self._copy_log(carrier, chain, archived)
 
     async def _copy_log(
-        self, carrier: BackupUploader, archived: BackupProgress, point: Piece | None = None
+        self,
+        carrier: BackupUploader,
+        chain: Chain,
+        archived: BackupProgress,
+        point: Piece | None = None,
     ) -> BackupProgress | None:
         """Upload new log entries, at least up to `point`. Return None if some are already gone."""
         lines = self._tail.after(archived.through)
@@ -392,6 +409,7 @@ class BackupWriter:
             return archived
         upto, at_us = max(ends)
         piece = Piece(LOG, archived.through, upto, at_us)
+        await self._copy_code(carrier, chain)
         await carrier.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
         return structs.replace(archived, through=upto, through_us=at_us)
 
@@ -404,6 +422,13 @@ class BackupWriter:
                 raise NotReady(f"plugin module {digest[:12]} has not reached this node yet")
             await carrier.send(chain.name, Module(digest), data)
             chain.modules.add(digest)
+
+    async def _copy_code(self, carrier: BackupUploader, chain: Chain) -> None:
+        """Upload the code that a backup lacks. Call this once the next file's entries are known."""
+        for code, path in (await self._find_code()).items():
+            if code not in chain.code:
+                await carrier.send(chain.name, code, await asyncio.to_thread(path.read_bytes))
+                chain.code.add(code)
 
     async def _copy_history(
         self, carrier: BackupUploader, archived: BackupProgress, point: Piece

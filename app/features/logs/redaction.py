@@ -16,6 +16,7 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from app.features.logs.redacted_files import delete_files_with
 from app.node.context import NodeContext
 from app.node.disk_space import is_open_log
 from engine.core.clock import SECOND_US
@@ -24,6 +25,7 @@ from engine.core.errors import NotReady
 from engine.core.ids import ExecutionId
 from engine.core.ranges import merge_spans
 from engine.dispatch.secrets.secret_matcher import SecretMatcher, Span, passwords_in
+from engine.files.store import ContentId
 from engine.history.run_output import redact_history
 from engine.logs.rewriting import redact_stored_log
 from engine.logs.store import LogId
@@ -85,10 +87,12 @@ class _Progress:
     Attributes:
         open_runs: the runs that had not ended when the history was redacted; None before that.
         sizes: the size of each log when it was last read.
+        harmless: the files that do not have the text.
     """
 
     open_runs: set[ExecutionId] | None = None
     sizes: dict[LogId, int] = field(default_factory=dict)
+    harmless: set[ContentId] = field(default_factory=set)
 
 
 class RedactionApplier:
@@ -129,6 +133,9 @@ class RedactionApplier:
         logs = logs_of(redaction)
         while node.dispatch.logs.is_in_use and (page := [*islice(logs, PAGE_LOGS)]):
             await asyncio.to_thread(self._redact_logs, page, replacer, progress)
+        await asyncio.to_thread(
+            delete_files_with, node, redaction.runs, replacer, progress.harmless
+        )
 
     def _redact_history(
         self, redaction: Redaction, replacer: Replacer, progress: _Progress

@@ -8,10 +8,12 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
+from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
 
+from app.cli.documents import is_job
 from app.cli.listing import InNamespace
 from app.cli.options import Compact, JobsOnHost
 from app.cli.output import Output, rows, show
@@ -59,6 +61,9 @@ def export(
         bool, typer.Option("--jobs", help="Only jobs and workflows, as for a Git repository.")
     ] = False,
     host: JobsOnHost = None,
+    code: Annotated[
+        Path | None, typer.Option(help="Save the code of jobs in this folder, and refer to it.")
+    ] = None,
 ) -> None:
     """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
 
@@ -108,6 +113,15 @@ def export(
             elif found:
                 notes.append(f"not exported: {LEFT_OUT[kind]} ({len(found)})")
         failures += _unknown_kinds(client)
+        if with_code := [
+            document for document in printed if is_job(document) and "code" in document
+        ]:
+            if code:
+                from app.cli.code import save_folders  # slow to import
+
+                save_folders(client, with_code, code)
+            else:
+                notes.append("on another cluster, jobs have no code; export it with --code FOLDER")
     if namespace:
         notes.append("not exported: what belongs to the whole cluster, such as shared calendars")
     notes += [*failures, *_notes(documents)]

@@ -1,0 +1,412 @@
+"""Jobs with code and files on real nodes and workers, judged by what their commands received."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from engine.core.clock import SystemClock
+from tests.kit.cluster import HTTP, ROOT, wait_for
+from tests.kit.command_jobs import ended
+from tests.kit.programs import require_program
+from tests.kit.projects import Project, nodes_with_commands, package_index
+from tests.kit.workers import WorkerProcess
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+SHOW_UPSTREAM = 'cd "$CHRONOS_UPSTREAM" && grep -r "" . | sort'
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with nodes_with_commands(tmp_path_factory.mktemp("node"), 1, ("host", "sandbox")) as nodes:
+        yield nodes.leader()
+
+
+@pytest.fixture
+def project(node, tmp_path):
+    return Project(tmp_path / "project", node)
+
+
+@pytest.fixture
+def index(tmp_path, monkeypatch):
+    with package_index(tmp_path / "index", monkeypatch) as index:
+        index.publish("tiny", "1.0")
+        yield index
+
+
+def job(name, command, **fields):
+    return {"name": name, "schedule": "@yearly", "command": command, **fields}
+
+
+def workflow(name, *edges, **steps):
+    nodes = {
+        step: {"type": "script", "config": {"run": run}} if isinstance(run, str) else run
+        for step, run in steps.items()
+    }
+    pairs = [
+        dict(zip(("source_node", "target_node"), edge.split(">"), strict=True)) for edge in edges
+    ]
+    return {"kind": "workflow", "name": name, "code": ".", "nodes": nodes, "edges": pairs}
+
+
+@contextmanager
+def workers_of(nodes, folder):
+    workers = [WorkerProcess(folder, name, *nodes.nodes, pool=name).start() for name in "ab"]
+    try:
+        yield
+    finally:
+        for worker in workers:
+            worker.stop()
+
+
+def day(ago):
+    return str(
+        (datetime.fromtimestamp(SystemClock().now_us() / 1e6, UTC) - timedelta(days=ago)).date()
+    )
+
+
+def test_a_job_runs_its_code_and_a_rollback_restores_it(project):
+    project.write({"run.sh": "#!/bin/sh\ncat lib/word; echo changed > lib/word", "lib/word": "one"})
+    git = ["git", "-C", project.folder, "-c", "user.name=A", "-c", "user.email=a@example.org"]
+    for arguments in (["init"], ["add", "."], ["commit", "-m", "Start"]):
+        subprocess.run([*git, *arguments], check=True, capture_output=True)
+    commit = subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
+    project.apply(job("versions", "./run.sh", code="."))
+    first = project.succeed("versions")
+    assert (first["response"], first["code"]["commit"]) == ("one", commit)
+    assert project.succeed("versions")["response"] == "one"
+    assert "unchanged" in project.apply().stdout
+
+    project.write({"lib/word": "two"})
+    project.apply()
+    assert project.succeed("versions")["response"] == "two"
+    assert ended(project.node, first["id"])["code"] == first["code"]
+    assert "-one\n+two" in project.ctl("job", "code", "versions", "--diff", 1).stdout
+    assert "-one\n+two" in project.ctl("history", "job", "versions", "-p").stdout
+
+    project.ctl("rollback", "job", "versions", 1)
+    assert project.succeed("versions")["response"] == "one"
+    wait_for(lambda: not [*(project.node.data_dir / "work" / "runs").iterdir()])
+
+
+def test_a_job_that_moves_to_another_namespace_takes_its_code_along(project):
+    project.write({"word": "moved"})
+    project.apply(job("mover", "cat word", code="."))
+    project.ctl("job", "set", "mover", "namespace=shop")
+    run = project.node.request("POST", "/api/v1/jobs/shop/mover/trigger")
+    assert ended(project.node, run["id"])["response"] == "moved"
+
+
+def test_packages_are_locked_at_apply_and_installed_once(project, index):
+    project.write({"main.py": "import tiny; print(tiny.VERSION)", "requirements.txt": "tiny"})
+    project.apply(job("locked", "python main.py", code="."))
+    index.publish("tiny", "2.0")
+    index.downloads.clear()
+    assert project.succeed("locked")["response"].endswith("1.0\n")
+
+    project.write({"main.py": "import tiny; print(tiny.VERSION, 'again')"})
+    assert "locking" not in project.apply().stderr
+    assert project.succeed("locked")["response"] == "1.0 again\n"
+    assert len(index.downloads) == 1
+
+    project.write({"requirements.txt": "tiny>=2"})
+    project.apply()
+    assert project.succeed("locked")["response"].endswith("2.0 again\n")
+    assert "package tiny: 1.0 -> 2.0" in project.ctl("job", "code", "locked", "--diff", 1).stdout
+
+
+def test_a_package_that_cannot_be_installed_fails_the_run_with_that_cause(project, index):
+    index.publish("fleeting", "1.0")
+    project.write({"requirements.txt": "fleeting"})
+    project.apply(job("uninstallable", "echo started", code="."))
+    shutil.rmtree(index.folder / "fleeting")
+    run = project.run("uninstallable")
+    assert run["status"] == "failed"
+    assert run["error"].startswith("its packages could not be installed")
+    assert "fleeting" in run["error"]
+    assert "started" not in run["response"]
+    index.publish("fleeting", "1.0")
+    project.succeed("uninstallable")
+
+
+@pytest.mark.external
+def test_a_sandbox_has_its_own_code_and_packages_and_nobody_elses(project, index):
+    require_program("bwrap", "bubblewrap")
+    script = """
+        python -c 'import tiny; print(tiny.VERSION)' > "$CHRONOS_FILES/version"
+        touch scratch "$VIRTUAL_ENV/planted"
+        ls -A /var/cache/chronos > "$CHRONOS_FILES/seen"
+    """
+    project.write({"requirements.txt": "tiny", "run.sh": script})
+    command = {"run": "sh run.sh; ls scratch", "mode": "sandbox", "read": ["/var/cache"]}
+    project.apply(job("boxed", command, code="."))
+    run = project.succeed("boxed")
+    assert project.files(run) == {"seen": b"", "version": b"1.0\n"}
+    assert "Read-only file system" in run["response"]
+
+
+def test_files_are_kept_when_a_run_fails_unless_they_hold_a_secret(project):
+    project.apply(
+        {"kind": "secret", "name": "token", "value": "s3cr3t-t0k3n"},
+        job(
+            "failing",
+            {
+                "run": 'cd "$CHRONOS_FILES"; mkdir a; echo 1 > a/b.csv; env > env.txt; exit 3',
+                "env": {"TOKEN": "${secret:token}"},
+            },
+        ),
+    )
+    run = project.run("failing")
+    assert (run["status"], project.files(run)) == ("failed", {"a/b.csv": b"1\n"})
+    reason = "the file env.txt was not stored, because it contains one of the run's secrets"
+    assert run["warnings"] == [reason]
+    assert reason in project.try_ctl("run", "files", "failing", "env.txt").stderr
+    stored = [path for path in (project.node.data_dir / "run-files").rglob("*") if path.is_file()]
+    assert not any(b"s3cr3t" in path.read_bytes() for path in stored)
+    url = f"{project.node.url}/api/v1/executions/{run['id']}/files/download?name=a/b.csv"
+    headers = HTTP.get(url).headers
+    assert headers["content-disposition"] == 'attachment; filename="b.csv"'
+    assert headers["content-security-policy"].startswith("sandbox")
+
+
+def test_a_dependent_gets_the_current_files_of_its_own_day(project, tmp_path):
+    extract = f'echo "$CHRONOS_DATE $(cat {tmp_path}/feed)" > "$CHRONOS_FILES/orders.csv"'
+    timing = {"schedule": "0 0 * * *", "covers": "previous-day"}
+    project.apply(
+        job("extract", extract, **timing),
+        job("report", SHOW_UPSTREAM, dependencies=["extract"], schedule=None),
+    )
+    (tmp_path / "feed").write_text("early")
+    for ago in (3, 2):
+        project.repair("extract", "--date", day(ago))
+    assert (
+        project.repair("report", "--date", day(3))["response"]
+        == f"./extract/orders.csv:{day(3)} early\n"
+    )
+    (tmp_path / "feed").write_text("corrected")
+    project.repair("extract", "--date", day(3))
+    assert (
+        project.repair("report", "--date", day(3))["response"]
+        == f"./extract/orders.csv:{day(3)} corrected\n"
+    )
+    project.succeed("extract")
+    assert project.succeed("report")["response"] == f"./extract/orders.csv:{day(1)} corrected\n"
+
+
+def test_a_dependent_does_not_start_without_an_upstream_file(project):
+    project.apply(
+        job("source", 'ln -s /etc/hosts "$CHRONOS_FILES/link"'),
+        job("reader", SHOW_UPSTREAM, dependencies=["source"]),
+    )
+    project.succeed("source")
+    run = project.run("reader")
+    assert "the upstream file source/link was not stored, because it is a link" in run["error"]
+
+    project.ctl("job", "set", "source", 'command=echo gone > "$CHRONOS_FILES/data"')
+    project.succeed("source")
+    assert project.succeed("reader")["response"] == "./source/data:gone\n"
+    shutil.rmtree(project.node.data_dir / "run-files")
+    assert "the upstream file source/data is missing" in project.run("reader")["error"]
+    assert "was deleted" in project.try_ctl("run", "files", "source", "data").stderr
+
+
+def test_a_repair_reuses_a_step_and_its_files_only_while_the_code_is_the_same(project, tmp_path):
+    project.write({"price": "100"})
+    each = {"type": "script", "each": "['a', 'b']"}
+    each["config"] = {"run": 'echo $X > "$CHRONOS_FILES/part"', "env": {"X": "${{ item }}"}}
+    project.apply(
+        workflow(
+            "nightly",
+            *("load>split", "split>publish"),
+            load=f'echo >> {tmp_path}/loads; cp price "$CHRONOS_FILES"',
+            split=each,
+            publish=f'({SHOW_UPSTREAM}) > "$CHRONOS_FILES/seen"; test -e {tmp_path}/fixed',
+            unrelated='echo 1 > "$CHRONOS_FILES/other"',
+        )
+    )
+    seen = "./load/price:{}\n./split/0/part:a\n./split/1/part:b\n"
+    for run in (project.run("nightly"), project.repair("nightly"), project.repair("nightly")):
+        assert run["status"] == "failed"
+        assert project.files(run)["publish/seen"].decode() == seen.format(100)
+    assert (tmp_path / "loads").read_text() == "\n"
+
+    project.write({"price": "119"})
+    project.apply()
+    (tmp_path / "fixed").touch()
+    files = project.files(project.repair("nightly"))
+    assert files["publish/seen"].decode() == seen.format(119)
+    assert [*files] == [
+        "load/price",
+        "publish/seen",
+        "split/0/part",
+        "split/1/part",
+        "unrelated/other",
+    ]
+
+
+def test_workers_get_code_and_files_through_the_loss_of_a_node(tmp_path, index):
+    with nodes_with_commands(tmp_path / "cluster", 3, ()) as nodes, workers_of(nodes, tmp_path):
+        first = nodes.leader()
+        project = Project(tmp_path / "project", first)
+        write = "import tiny; print(tiny.VERSION * 3_000_000, end='')"
+        project.write({"write.py": write, "requirements.txt": "tiny"})
+        read = 'wc -c < "$CHRONOS_UPSTREAM/write/big"; ls write.py'
+        project.apply(
+            job(
+                "write",
+                {"run": 'python write.py > "$CHRONOS_FILES/big"', "labels": {"pool": "a"}},
+                code=".",
+            ),
+            job("read", {"run": read, "labels": {"pool": "b"}}, code=".", dependencies=["write"]),
+        )
+        run = project.succeed("write")
+        wait_for(lambda: all([*(n.data_dir / "run-files").glob("stored/*/*")] for n in nodes.nodes))
+        wait_for(lambda: not [*(tmp_path / "a" / "run-files").glob("stored/*/*")])
+        first.kill()
+        project.node = nodes.leader()
+        assert project.succeed("read")["response"].endswith("9000000\nwrite.py\n")
+
+        for folder in ("code", "run-files"):
+            shutil.rmtree(first.data_dir / folder)
+        first.start()
+        wait_for(lambda: [*(first.data_dir / "code").glob("stored/*/*")], what="the code's copy")
+        project.node = first
+        assert project.files(run) == {"big": b"1.0" * 3_000_000}
+
+
+def test_the_next_worker_keeps_the_files_of_a_command_that_it_takes_over(project, tmp_path):
+    worker = WorkerProcess(tmp_path, "restarted", project.node, pool="restarted").start()
+    try:
+        wait = f"touch {tmp_path}/started; until [ -e {tmp_path}/finish ]; do sleep 0.1; done"
+        project.write({"word": "kept"})
+        command = {"run": f'{wait}; cp word "$CHRONOS_FILES"', "labels": {"pool": "restarted"}}
+        project.apply(job("handed-over", command, code="."))
+        run = project.node.request("POST", "/api/v1/jobs/default/handed-over/trigger")
+        wait_for((tmp_path / "started").exists)
+        worker.kill()
+        worker.start()
+        wait_for(lambda: "command taken over" in worker.log())
+        (tmp_path / "finish").touch()
+        assert project.files(ended(project.node, run["id"])) == {"word": b"kept"}
+    finally:
+        (tmp_path / "finish").touch()
+        worker.stop()
+
+
+def test_an_export_with_its_code_applies_as_the_same_code(project, index, tmp_path, monkeypatch):
+    project.write({"requirements.txt": "tiny", "bin/run": "#!/bin/sh\necho 1"})
+    project.apply(job("exported", "bin/run", code=".", namespace="export"))
+    assert "--code FOLDER" in project.ctl("config", "export", "-n", "export").stderr
+    monkeypatch.chdir(tmp_path)
+    exported = project.ctl("config", "export", "-n", "export", "--jobs", "--code", "code").stdout
+    (tmp_path / "copy.yaml").write_text(exported.replace("namespace: export", "namespace: copy"))
+    index.publish("tiny", "2.0")
+    project.ctl("apply", "-f", tmp_path / "copy.yaml")
+    jobs = [
+        project.node.request("GET", f"/api/v1/jobs/{name}/exported") for name in ("export", "copy")
+    ]
+    assert jobs[0]["code"] == jobs[1]["code"]
+
+
+def test_a_redaction_deletes_the_files_that_have_the_text(project):
+    project.apply(
+        job("leaky", 'cd "$CHRONOS_FILES"; echo hunter$((20+2)) > leak; echo fine > other')
+    )
+    run = project.succeed("leaky")
+    project.node.request(
+        "POST", "/api/v1/audit/redact", json={"text": "hunter22", "runs": [run["id"]]}
+    )
+    assert "redaction" in project.try_ctl("run", "files", "leaky", "leak").stderr
+    assert project.ctl("run", "files", "leaky", "other").stdout == "fine\n"
+
+
+def test_files_are_deleted_oldest_first_but_code_and_held_files_stay(tmp_path):
+    limit = {"history": {"logs": {"disk_max": "5MiB"}}}
+    with nodes_with_commands(tmp_path / "node", 1, **limit) as nodes:
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write({"padding": "x" * 10_000})
+        write = 'head -c 1400000 /dev/urandom > "$CHRONOS_FILES/data"'
+        project.apply(job("held", write), job("daily", write, code="."))
+        project.apply(
+            {"kind": "hold", "name": "case", "reason": "A case.", "jobs": ["default/held"]}
+        )
+        runs = [project.succeed(name) for name in ("held", "daily", "daily")]
+        for path in project.node.data_dir.glob("*/stored/*/*"):
+            os.utime(path, (path.stat().st_mtime - 1_800,) * 2)
+        runs.append(project.succeed("daily"))
+        wait_for(lambda: "oldest files deleted" in project.node.log())
+        is_kept = [not project.try_ctl("run", "files", run["id"], "data").exit_code for run in runs]
+        assert is_kept == [True, False, True, True]
+        project.succeed("daily")
+
+
+@pytest.mark.external
+def test_a_pandas_project_and_a_notebook_run_on_empty_workers_and_after_a_restore(tmp_path):
+    """This downloads pandas and Jupyter."""
+    path = "os.environ['CHRONOS_UPSTREAM'] + '/sales/total/total.csv'"
+    cells = ["import os, pandas", f"print(pandas.read_csv({path}).amount[0])"]
+    cell = {"cell_type": "code", "metadata": {}, "outputs": [], "execution_count": None}
+    notebook = {
+        "nbformat": 4,
+        "nbformat_minor": 4,
+        "metadata": {"language_info": {"name": "python"}},
+    }
+    notebook["cells"] = [cell | {"source": source} for source in cells]
+    total = "import sys, pandas; pandas.read_csv(sys.stdin)[['{}']].agg(['sum']).to_csv(sys.stdout)"
+
+    def on(pool, run):
+        return {"type": "script", "config": {"run": run, "labels": {"pool": pool}}}
+
+    sales = workflow(
+        "sales",
+        "orders>total",
+        orders=on("a", 'cp orders.csv "$CHRONOS_FILES"'),
+        total=on(
+            "b",
+            'python total.py <"$CHRONOS_UPSTREAM/orders/orders.csv" >"$CHRONOS_FILES/total.csv"',
+        ),
+    )
+    report = job(
+        "report", {"run": "report.ipynb", "labels": {"pool": "a"}}, code=".", dependencies=["sales"]
+    )
+    backups = {"cluster": {"backup_folders": [str(tmp_path / "backups")]}}
+    (tmp_path / "backups").mkdir()
+
+    def printed(project):
+        executed = json.loads(project.files(project.succeed("report"))["report.ipynb"])
+        return "".join(executed["cells"][-1]["outputs"][0]["text"])
+
+    with (
+        nodes_with_commands(tmp_path / "first", 3, (), **backups) as nodes,
+        workers_of(nodes, tmp_path),
+    ):
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write({"requirements.txt": "pandas", "report.ipynb": json.dumps(notebook)})
+        project.write({"orders.csv": "amount\n40\n2\n", "total.py": total.format("sum")})
+        project.apply(sales, report)
+        assert "KeyError" in project.run("sales")["cause_line"]
+        project.write({"total.py": total.format("amount")})
+        project.apply()
+        assert project.repair("sales")["status"] == "success"
+        assert printed(project) == "42\n"
+
+        project.write({"orders.csv": "amount\n0\n"})
+        project.apply()
+        project.ctl("rollback", "workflow", "sales", 2)
+        project.node.kill()
+        project.node = nodes.leader()
+        project.apply({"kind": "backup", "name": "all", "place": str(tmp_path / "backups" / "all")})
+        wait_for(lambda: [*(tmp_path / "backups").rglob("state-*")], what="a backup")
+
+    restore = ["restore", tmp_path / "backups" / "all", "--data-dir", tmp_path / "second" / "n1"]
+    subprocess.run([sys.executable, "-m", "app.cli.serve", *restore], cwd=ROOT, check=True)
+    with nodes_with_commands(tmp_path / "second", 1, ()) as nodes, workers_of(nodes, tmp_path):
+        project.node = nodes.leader()
+        project.succeed("sales")
+        assert printed(project) == "42\n"
