@@ -258,6 +258,11 @@ security/users-and-roles:
 targets/circuit-breakers:
   setup: job default/report && run default/report
   replace: {"api.example.com:443": "127.0.0.1:8080"}
+targets/code-and-files:
+  setup: |
+    mkdir sales && echo 'print("amount")' > sales/extract.py
+  files: {"name: extract": sales/jobs.yaml}
+  settings: {dispatcher: {commands: {modes: [host]}}}
 targets/commands:
   setup: chronosctl config secret set pg <<< "$PASSWORD"
 targets/connections:
