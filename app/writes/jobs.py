@@ -25,7 +25,9 @@ from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
-from engine.guard.caller import Caller
+from engine.guard.caller import Caller, access_of
+from engine.guard.command_edits import runs_commands
+from engine.guard.need import Need
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import Defaults
@@ -257,7 +259,7 @@ class Jobs:
             version = (if_version or present.version) + 1
             command = structs.replace(
                 self._edits.edit(present, spec, enabled, f"version {version} by {actor}"),
-                if_version=if_version,
+                if_version=_expected_version(present, spec, actor, if_version),
                 comment=comment,
                 canary=canary,
                 generation=shared.generation if shared else 0,
@@ -523,6 +525,16 @@ class Jobs:
             ping_key=new.ping_key,
         )
         return with_review(job, new.review, actor)
+
+
+def _expected_version(job: Job, spec: JobSpec, actor: str, if_version: int | None) -> int | None:
+    """Return the version that an edit must replace, or None if any will do.
+
+    A caller without `command:run` could otherwise restore a command that was replaced meanwhile.
+    """
+    if if_version is not None or not runs_commands(spec):
+        return if_version
+    return None if access_of(actor).permits(Need("command:run", spec.namespace)) else job.version
 
 
 def _with_batch_index(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:

@@ -118,7 +118,7 @@ class Proposer:
                 self._on_forbidden(caller, command, need)
                 if access.permits(need._replace(author=""), person):
                     raise own_change(caller, need)
-                raise forbidden(caller, need)
+                raise forbidden(caller, need, need.action)
         if access.permits(GRANT_ANYTHING):
             return
         for gift in command.granted_access(view):

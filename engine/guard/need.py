@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
+from engine.guard.command_edits import changed_command_field, rule_with_changed_tag, runs_commands
 from engine.model.calendar import Calendar
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.finding import Finding
@@ -18,7 +19,6 @@ from engine.model.runs.execution import Execution
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.repair import Repair
 from engine.model.saved_query import SavedQuery
-from engine.model.targets import is_login
 from engine.model.workflows.workflow import jobs_run_by
 
 
@@ -31,7 +31,8 @@ class Need(NamedTuple):
     `delegated_to`.
 
     `is_new` marks a check on what the caller is writing right now. It fails only for callers who
-    have the permission in general, but not for their own changes.
+    have the permission in general, but not for their own changes. `action` says in a refusal what
+    the permission is needed for.
     """
 
     permission: str
@@ -42,6 +43,7 @@ class Need(NamedTuple):
     owner: str = ""
     is_new: bool = False
     delegated_to: str = ""
+    action: str = "do this"
 
 
 class StateLookup(Protocol):
@@ -145,19 +147,33 @@ def resumes_on_ping(spec: JobSpec) -> bool:
 
 
 def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
-    """Yield the permissions a job needs for the secrets, connections, semaphores and runs it uses.
+    """Yield the permissions for a job's commands, secrets, connections, semaphores and runs.
 
-    What the job already used is not checked again, except for commands and the like: anyone who
-    edits such a job could run any command.
+    What the job already had `before` an edit is not checked again.
     """
+    if runs_commands(spec):
+        if before is None:
+            yield Need("command:run", spec.namespace)
+        elif field := changed_command_field(before, spec):
+            action = f"change the {field} of a job that runs commands"
+            yield Need("command:run", spec.namespace, action=action)
+    yield from _resource_needs(spec, before)
+
+
+def tag_needs(spec: JobSpec, before: JobSpec, known: StateLookup) -> Iterator[Need]:
+    """Yield the permission to change a tag that decides where or how a job's commands run."""
+    if runs_commands(spec) and (rule := rule_with_changed_tag(before, spec, known.resources)):
+        action = f"change a tag by which a {rule.kind} selects a job that runs commands"
+        yield Need("command:run", spec.namespace, action=action)
+
+
+def _resource_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
     for step in spec.steps.values():
-        yield from target_needs(step)
+        yield from _resource_needs(step)
     for ref in jobs_run_by(spec):
         yield Need("job:trigger", ref.partition("/")[0])
     if resumes_on_ping(spec) and not (before and resumes_on_ping(before)):
         yield Need("job:enable", spec.namespace, spec.tags, is_new=True)
-    if is_login(spec.target):
-        yield Need("command:run", spec.namespace)
     for permission, names, previous_names in (
         ("semaphore:use", spec.semaphores, before.semaphores if before else ()),
         ("execution:read", spec.depends_on, before.depends_on if before else ()),

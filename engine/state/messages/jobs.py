@@ -16,6 +16,7 @@ from engine.guard.need import (
     needs_on_job,
     permission_for_spec,
     resumes_on_ping,
+    tag_needs,
     target_needs,
 )
 from engine.guard.review import Review, approval_needs
@@ -181,6 +182,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
             yield Need(permission_for_spec("job:update", self.spec), namespace, tags)
         if job is not None:
             yield from self._effect_needs(job)
+            yield from tag_needs(self.spec, job.spec, known)
         if self.enabled and (job is None or job.spec != self.spec):
             yield Need("job:enable", namespace, tags, is_new=True)
         before = job.spec if job else None

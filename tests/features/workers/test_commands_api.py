@@ -41,7 +41,8 @@ async def test_writing_a_command_job_requires_command_run(
         refused = await client.post("/api/v1/jobs", json=command, headers=developer)
         assert (refused.status_code, "command:run" in refused.text) == (403, True)
         job = await post_ok(client, "jobs", command, headers=root)
-        edit = command | {"schedule": "@hourly"}
+        protocol = dispatch["type"]
+        edit = command | {"dispatch": dispatch | {protocol: dispatch[protocol] | {"run": "id"}}}
         refused = await client.put(f"/api/v1/jobs/{job['id']}", json=edit, headers=developer)
         assert (refused.status_code, "command:run" in refused.text) == (403, True)
         await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=developer)

@@ -1,0 +1,126 @@
+"""A team maintains its command jobs and adds its workers, within the limits of its namespace."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+from msgspec import structs
+
+from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.door import Door, scratch_door
+
+DUMP = "jobs/shop/dump"
+
+
+class Shop:
+    """The namespace `shop`, with the keys `root` and `ann`, who administers the namespace."""
+
+    def __init__(self, door: Door, client: httpx.AsyncClient):
+        self.door, self.client, self.keys = door, client, {"root": bearer(ADMIN)}
+        self.warnings = ""
+
+    async def call(self, user: str, request: str, status: int = 0, /, **body: Any) -> Any:
+        method, path = request.split()
+        response = await self.client.request(
+            method, f"/api/v1/{path}", json=body or None, headers=self.keys[user]
+        )
+        assert response.status_code == status if status else response.is_success, response.text
+        self.warnings = response.headers.get("X-Chronos-Warnings", "")
+        return response.json()["data"] if response.is_success else response.text
+
+    async def add(self, name: str = "dump", status: int = 0, **options: Any) -> Any:
+        job = {"name": name, "namespace": "shop", "schedule": "0 2 * * *", "enabled": True}
+        dispatch = {"type": "command", "command": {"run": "dump", **options}}
+        return await self.call("root", "POST jobs", status, **job, dispatch=dispatch)
+
+    def options(self) -> dict[str, Any]:
+        job = self.door.store.view.job("shop/dump")
+        assert job is not None
+        assert job.spec.target is not None
+        return job.spec.target.options
+
+
+@pytest.fixture
+async def shop(tmp_path: Path) -> AsyncIterator[Shop]:
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        opened = Shop(door, client)
+        opened.keys["ann"] = await issue_key(client, "ann", ["namespace:admin"], "shop")
+        yield opened
+
+
+def running(text: str) -> dict[str, Any]:
+    return {"type": "command", "command": {"run": text}}
+
+
+async def test_a_team_changes_when_its_command_runs_but_not_what(shop: Shop) -> None:
+    await shop.add()
+    edit = {"schedule": "5 2 * * *", "timeout": "1h", "tags": {"a": "b"}, "description": "Dumps."}
+    assert (await shop.call("ann", f"PATCH {DUMP}", **edit))["schedule"] == "5 2 * * *"
+    refusal = await shop.call("ann", f"PATCH {DUMP}", 403, dispatch=running("other"))
+    assert "may not change the target of a job that runs commands: it needs command:run" in refusal
+    await shop.call("ann", f"POST {DUMP}/canary", 403, changes={"dispatch": running("other")})
+    assert shop.options() == {"run": "dump"}
+
+
+async def test_a_rollback_or_promotion_needs_the_permission_for_another_command(shop: Shop) -> None:
+    await shop.add()
+    await shop.call("root", f"PATCH {DUMP}", dispatch=running("second"))
+    await shop.call("ann", f"POST {DUMP}/canary", changes={"timeout": "1h"})
+    await shop.call("ann", f"POST {DUMP}/canary/promote")
+    await shop.call("ann", f"POST {DUMP}/rollback/2")
+    await shop.call("ann", f"POST {DUMP}/rollback/1", 403)
+    await shop.call("root", f"POST {DUMP}/canary", changes={"dispatch": running("third")})
+    await shop.call("ann", f"POST {DUMP}/canary/promote", 403)
+
+
+async def test_a_team_applies_a_night_plan_with_commands(shop: Shop) -> None:
+    for name in "abc":
+        await shop.add(name)
+    plan = await shop.call("ann", "POST night/plan", hours="01:00-04:00")
+    done = await shop.call("ann", "POST night/apply", moves=plan["moves"])
+    assert len(done["changed"]) == len(plan["moves"]) > 0
+    await shop.call("ann", "POST balance/undo", batch=done["batch"])
+
+
+@pytest.mark.parametrize(
+    ("kind", "body"),
+    [
+        ("placement", {"tags": {"tier": "gold"}}),
+        ("plugin", {"tags": ["tier:gold"], "module": "0" * 64}),
+        ("policy", {"tags": ["tier=gold"], "namespaces": ["sh*"]}),
+    ],
+)
+async def test_a_tag_that_selects_a_rule_needs_the_permission(
+    shop: Shop, kind: str, body: dict[str, Any]
+) -> None:
+    await shop.add()
+    await shop.call("root", f"PATCH {DUMP}", tags={"tier": "gold"})
+    rule = Draft(kind=kind, namespace="", name="gold", body=body)
+    shop.door.store.apply(ApplyResources(save=(rule,)))
+    await shop.call("ann", f"PATCH {DUMP}", tags={"other": "tag"})
+    assert f"a {kind} selects" in await shop.call("ann", f"PATCH {DUMP}", 403, tags={"tier": "tin"})
+
+
+async def test_an_edit_cannot_bring_back_a_command_that_was_just_replaced(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await shop.add()
+    store, propose = shop.door.store, shop.door.store.propose
+
+    async def after_another_edit(command: Any, **how: Any) -> Any:
+        if isinstance(command, UpdateJob) and command.spec.target:
+            target = structs.replace(command.spec.target, options={"run": "fixed"})
+            store.apply(structs.replace(command, spec=structs.replace(command.spec, target=target)))
+        return await propose(command, **how)
+
+    monkeypatch.setattr(store, "propose", after_another_edit)
+    job = await shop.call("ann", f"GET {DUMP}")
+    del job["version"]
+    await shop.call("ann", f"PUT {DUMP}", 409, **job | {"timeout": "1h"})
+    assert shop.options() == {"run": "fixed"}
