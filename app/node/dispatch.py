@@ -25,6 +25,7 @@ from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.files.store import ContentStore
 from engine.logs.store import COMPARED_RUNS, FOLDER, LogId, LogStore
+from engine.model.allowed_machines import node_refusal
 from engine.model.runs.execution import AttemptResult
 
 log = structlog.get_logger(__name__)
@@ -76,6 +77,7 @@ class Dispatch:
             cloud_login=self.opener.cloud_login,
             reach_of=self.opener.reach,
             residency_violation=view.residency_violation,
+            machine_refusal=lambda spec: node_refusal(spec, view.resource),
             callbacks=SealedCallbacks(replication.keyring, api_url),
             report_rejection=self.vaults.report_rejection,
             protect_result=partial(protected_result, view),

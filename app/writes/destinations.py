@@ -41,7 +41,8 @@ def check_destinations(view: View, command: Command) -> None:
         Refused: a job's namespace may not call the host, or the job uses a secret that may not be
             sent to it.
     """
-    for spec in (part for job_spec in _specs(view, command) for part in job_spec.parts):
+    specs = specs_with_new_destinations(view, command)
+    for spec in (part for job_spec in specs for part in job_spec.parts):
         bounds = _secret_host_limits(view, spec)
         reach = combined_egress_policy(view.reach, spec.namespace, spec.connection)
         if not bounds and reach is None and not spec.webhook.connection:
@@ -96,7 +97,7 @@ def _urls(view: View, spec: JobSpec) -> Iterator[tuple[str, str]]:
         yield "webhook.status_url", urljoin(webhook.url, webhook.status_url)
 
 
-def _specs(view: View, command: Command) -> Iterator[JobSpec]:
+def specs_with_new_destinations(view: View, command: Command) -> Iterator[JobSpec]:
     """Yield the job specs whose destinations a command creates or changes.
 
     Destinations that a job already had are not checked again.

@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
+from app.writes.allowed_machines import check_machines
 from app.writes.destinations import check_destinations
 from app.writes.level import ClusterLevel
 from app.writes.references import for_caller
@@ -92,15 +93,16 @@ class Proposer:
         return self._level.supports(command)
 
     def check(self, command: Command, actor: str) -> None:
-        """Check the caller's permissions for a command, and the hosts that it sends secrets to.
+        """Check the caller's permissions for a command, and the hosts and machines that it uses.
 
         Raises:
-            Refused: none of the caller's roles permits the command, or it would send a secret to a
-                host that is not allowed.
+            Refused: none of the caller's roles permits the command, or it would use a host or
+                machine that is not allowed.
         """
         if isinstance(actor, Caller) and not command.IS_AUTOMATIC:
             self._check_caller(command, actor)
         check_destinations(self._store.view, command)
+        check_machines(self._store.view, command)
 
     def _check_caller(self, command: Command, caller: Caller) -> None:
         """Check that a caller may issue a command, and grants no permission that they lack."""

@@ -13,6 +13,7 @@ from typing import Any
 from msgspec import structs
 
 from app.node.keyring import Keyring
+from app.writes.allowed_machines import warn_about_excluded_jobs
 from app.writes.namesakes import FindHistory, FindVersion, restored_resource, saved_at
 from app.writes.policies import Policies, add_warning
 from app.writes.proposer import Proposer
@@ -116,6 +117,7 @@ class Resources:
             [problem for _, problem in role_problems(self._view, [written])]
         )
         await self._confirm([written])
+        warn_about_excluded_jobs(self._view, [written], actor)
         if written.secrets:
             await self._keyring.ready()
         stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
@@ -217,6 +219,7 @@ class Resources:
         InvalidDocument.raise_if_any(problems)
         self._check_policies(written, request_id)
         await self._confirm(written)
+        warn_about_excluded_jobs(self._view, compress(written, included), actor)
         if any(item.secrets for item in written) and not dry_run:
             await self._keyring.ready()
         stored = [

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import islice
+from itertools import chain, islice
 from math import ceil
 from typing import Final, NamedTuple
 
@@ -19,7 +19,9 @@ from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
+from engine.model.runs.change import job_with_change
 from engine.model.runs.execution import Execution, Status
+from engine.state.allowed_workers import worker_refusal
 from engine.state.broadcast import pinned_worker
 from engine.state.state import State
 from engine.state.worker_registry import SILENCE_US, Worker
@@ -45,7 +47,12 @@ def matching_queues(state: State, labels: Collection[str]) -> list[str]:
 
 
 def next_run_for_worker(
-    state: State, lines: Collection[str], namespaces: NamespaceSet, *, is_full: bool = False
+    state: State,
+    worker: Worker,
+    lines: Collection[str],
+    namespaces: NamespaceSet,
+    *,
+    is_full: bool = False,
 ) -> Execution | None:
     """Return a worker's next run from these queues. A full one gets those that need no slot."""
     workers = state.workers
@@ -55,9 +62,29 @@ def next_run_for_worker(
             turn = max(workers.turn, workers.turns.get(namespace, 0.0))
             if namespace in namespaces and (best is None or turn < best[0]):
                 firsts = (state.executions[next(iter(runs))] for runs in jobs.values())
-                allowed = (run for run in firsts if not is_full or state.job_of(run).spec.as_cron)
+                fitting = (run for run in firsts if not is_full or state.job_of(run).spec.as_cron)
+                allowed = (run for run in fitting if not _is_left_to_another(state, run, worker))
                 best = next(((turn, run) for run in allowed), best)
     return best[1] if best else None
+
+
+def _is_left_to_another(state: State, run: Execution, worker: Worker) -> bool:
+    """Return whether a run's namespace excludes a worker, but allows another one with its labels.
+
+    Without another, this worker claims the run, which then fails with that cause instead of
+    waiting for ever.
+    """
+    spec, find_resource = job_with_change(state.job_of(run), run.change).spec, state.resources.get
+    if not worker_refusal(spec, worker, find_resource):
+        return False
+    stopped = state.workers.stopped.values()
+    may_return = (other for other in stopped if state.now - other.heard_us <= WORKER_EXPIRY_US)
+    return any(
+        spec.namespace in other.scope
+        and other.all_labels.issuperset(run.wants)
+        and not worker_refusal(spec, other, find_resource)
+        for other in chain(state.workers.known.values(), may_return)
+    )
 
 
 def fair_share(state: State, worker: Worker, at: Instant) -> int | None:
@@ -67,7 +94,7 @@ def fair_share(state: State, worker: Worker, at: Instant) -> int | None:
     Unlike a split of the waiting runs alone, this does not depend on which of them claims first.
     """
     lines, scope = matching_queues(state, worker.all_labels), worker.scope
-    run = next_run_for_worker(state, lines, scope)
+    run = next_run_for_worker(state, worker, lines, scope)
     if run is None or pinned_worker(state, run):
         return None
     spec = state.job_of(run).spec

@@ -310,3 +310,28 @@ def test_a_leader_without_a_majority_terminates_its_command(three_nodes, tmp_pat
             os.kill(follower.pid, signal.SIGCONT)
     command.wait_for_starts(2)
     assert command.events == IN_TURN
+
+
+def test_a_node_runs_a_command_only_if_its_namespace_lists_the_nodes(node, tmp_path):
+    def outcome(path, **body):
+        started = node.request("POST", f"/api/v1/{path}", json=body)
+        return ended(node, started.get("replay_execution_id") or started["id"])
+
+    command = RecordedCommand(node, tmp_path, namespace="shop")
+    command.finish()
+    engine = {"type": "container", "container": {"image": "alpine"}}
+    container = {"name": "container", "namespace": "shop", "schedule": "@yearly"}
+    node.request("POST", "/api/v1/jobs", json=container | {"dispatch": engine})
+    namespace = {"name": "shop", "allowed_machines": [{"type": "own_workers"}]}
+    node.request("POST", "/api/v1/namespaces", json=namespace)
+
+    run = outcome(f"jobs/{command.job}/trigger")
+    # Labels in an override do not move a run, so it would still start on the node.
+    rerun = outcome(f"executions/{run['id']}/replay", change={"options": {"labels": POOL}})
+    for refused in (run, rerun, outcome("jobs/shop/container/trigger")):
+        assert refused["status"] == "failed"
+        assert "the namespace shop does not allow commands on the nodes" in refused["error"]
+    assert command.events == []
+
+    node.request("PATCH", "/api/v1/namespaces/shop", json={"allowed_machines": [{"type": "nodes"}]})
+    assert outcome(f"jobs/{command.job}/trigger")["status"] == "success"

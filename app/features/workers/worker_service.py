@@ -47,6 +47,7 @@ from engine.logs.store import LogStore
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.state.allowed_workers import worker_refusal
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
 from engine.state.messages.workers import (
@@ -273,7 +274,11 @@ class WorkerService:
                 raise Unsendable(reason, is_final=True)
         request = with_capture(request_to_send(self._view, execution, job))
         worker = self._view.worker(name)
-        if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
+        if worker is None:
+            raise ChronosError(f"the worker {name} has left the cluster")
+        if reason := worker_refusal(request.job.spec, worker, self._view.resource):
+            raise Unsendable(reason, is_final=True)
+        if worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
             reason = "it uses syntax that an outdated worker would pass on incorrectly"
             raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
         order = await await_secrets(

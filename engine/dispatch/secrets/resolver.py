@@ -27,7 +27,7 @@ from engine.dispatch.secrets.substitution import (
     with_server,
 )
 from engine.model.egress import EgressPolicy, combined_egress_policy
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 NO_CALLBACKS: Final = NoCallbacks()
@@ -48,6 +48,7 @@ class Resolver:
         reach_of: returns the hosts that a namespace's jobs may call, or None if unrestricted.
         residency_violation: returns why this node must not send a job, or an empty string if it
             may.
+        machine_refusal: returns why a job's command may not run on a node, or an empty string.
         callbacks: lets targets that keep working after they respond report their result later.
         report_rejection: called with the names and values of secrets that a target rejected.
             Returns whether a retry might get different values.
@@ -62,6 +63,7 @@ class Resolver:
         cloud_login: CloudLogin = no_cloud_login,
         reach_of: Callable[[str], EgressPolicy | None] = lambda _: None,
         residency_violation: Callable[[Job], str] = lambda _: "",
+        machine_refusal: Callable[[JobSpec], str] = lambda _: "",
         callbacks: Callbacks = NO_CALLBACKS,
         report_rejection: Callable[[Mapping[str, str]], bool] = lambda _: False,
         protect_result: Callable[[Request, AttemptResult], AttemptResult] | None = None,
@@ -72,6 +74,7 @@ class Resolver:
         self._cloud_login = cloud_login
         self._reach_of = reach_of
         self._residency_violation = residency_violation
+        self._machine_refusal = machine_refusal
         self._callbacks = callbacks
         self._report_rejection = report_rejection
 
@@ -80,12 +83,16 @@ class Resolver:
 
         Raises:
             Awaited: a secret is still being fetched.
-            Unsendable: a secret or connection is unavailable, or is not allowed for this target.
+            Unsendable: a secret or connection is unavailable, or is not allowed for this target,
+                or the job's namespace does not allow its command on a node.
         """
         spec = taken.request.job.spec
         if (reach := self.egress_of(taken.request.job)) is not None:
             taken.request = structs.replace(taken.request, reach=reach)
         if spec.target is not None:
+            # A container that has already started must still be observed and stopped.
+            if (reason := self._machine_refusal(spec)) and not taken.request.is_tracking:
+                raise Unsendable(reason, is_final=True)
             taken.request, taken.secrets = with_server(
                 taken.request, self._open_secret, self._open_connection, self._cloud_login
             )

@@ -7,6 +7,7 @@ from typing import Annotated, Final, Literal, TypeAlias
 from pydantic import Field, field_validator
 
 from engine.core import limits
+from engine.model.allowed_machines import AllowedMachine
 from engine.model.egress import read_rule
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
@@ -43,6 +44,11 @@ class NamespaceSpec(Spec):
     api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If empty, all hosts are allowed."""
     denied_hosts: Annotated[tuple[str, ...], Field(max_length=limits.EGRESS_RULES.maximum)] = ()
     """The hosts that the namespace may never call, even if allowed_hosts includes them."""
+    allowed_machines: Annotated[
+        tuple[AllowedMachine, ...], Field(max_length=limits.LIST_ITEMS.maximum)
+    ] = ()
+    """The machines, users and modes that the namespace's commands may use. A command must match
+    one entry. If empty, it may use all of them, including the nodes."""
 
     @field_validator("allowed_hosts", "denied_hosts")
     @classmethod

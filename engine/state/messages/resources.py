@@ -22,7 +22,7 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.query import is_level_6_chart
-from engine.model.resource import Resource, delegated_namespace, key_of
+from engine.model.resource import NAMESPACE, Resource, delegated_namespace, key_of
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 
@@ -92,6 +92,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
+        if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
+            return 7, "the field allowed_machines of a namespace"
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"

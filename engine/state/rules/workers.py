@@ -196,7 +196,7 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     lines = matching_queues(state, worker.all_labels)
     assigned: list[str] = []
     while len(assigned) < command.most:
-        execution = next_run_for_worker(state, lines, scope, is_full=command.is_full)
+        execution = next_run_for_worker(state, worker, lines, scope, is_full=command.is_full)
         if execution is None:
             break
         event = begin_attempt(state, execution, command.restrictions, context, has_worker=True)

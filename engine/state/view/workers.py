@@ -66,7 +66,8 @@ class WorkerView(BaseView):
             return False
         with self._lock:
             lines = matching_queues(self._state, worker.all_labels)
-            return next_run_for_worker(self._state, lines, namespaces, is_full=is_full) is not None
+            run = next_run_for_worker(self._state, worker, lines, namespaces, is_full=is_full)
+            return run is not None
 
     def fair_share(self, worker: Worker, at: Instant) -> int | None:
         """Return how many waiting runs a worker should take, or None if it need not leave any."""

@@ -55,7 +55,7 @@ PLAIN_TEXT = {
     "experiment": "fault delay node peers duration lateness schedule",
     "hold": "reason",
     "key": "expires_at certificate",
-    "namespace": "labels allowed_hosts denied_hosts",
+    "namespace": "labels allowed_hosts denied_hosts allowed_machines.labels allowed_machines.users",
     "placement": "data_residency",
     "plugin": "module timeout settings",
     "policy": "name type hours rules.id rules.name rules.description rules.message metadata "

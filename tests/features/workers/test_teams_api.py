@@ -124,3 +124,129 @@ async def test_an_edit_cannot_bring_back_a_command_that_was_just_replaced(
     del job["version"]
     await shop.call("ann", f"PUT {DUMP}", 409, **job | {"timeout": "1h"})
     assert shop.options() == {"run": "fixed"}
+
+
+# ---- allowed machines ----------------------------------------------------------------------------
+
+OWN = {"type": "own_workers"}
+DB1 = {"host": "db1"}
+AS_SHOP = {"type": "shared_workers", "labels": DB1, "users": ["shop"], "modes": ["sandbox"]}
+
+
+async def allow(shop: Shop, *machines: dict[str, Any]) -> None:
+    await shop.call("root", "POST namespaces", name="shop", allowed_machines=machines)
+
+
+async def start_worker(shop: Shop, name: str, *namespaces: str) -> None:
+    """Register a worker with host=db1. Without namespaces, it serves the whole cluster."""
+    shop.keys[name] = await issue_key(shop.client, name, ["worker"], *namespaces)
+    await shop.call(name, f"PUT workers/{name}", session="s", labels=DB1, places=2)
+
+
+async def trigger(shop: Shop) -> str:
+    run: str = (await shop.call("ann", f"POST {DUMP}/trigger"))["id"]
+    shop.door.begin(run)
+    return run
+
+
+async def claimed(shop: Shop, worker: str) -> list[str]:
+    response = await shop.call(worker, f"POST workers/{worker}/claim", session="s", turn=1)
+    return [order["execution_id"] for order in response.get("orders", ())]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {},
+        {"user": "shop", "mode": "sandbox"},
+        {"labels": {"host": "db2"}, "user": "shop", "mode": "sandbox"},
+        {"labels": DB1, "mode": "sandbox"},
+        {"labels": DB1, "user": "zebra", "mode": "sandbox"},
+        {"labels": DB1, "user": "shop"},
+    ],
+)
+async def test_a_command_outside_the_list_is_refused(shop: Shop, options: dict[str, Any]) -> None:
+    await allow(shop, AS_SHOP)
+    refusal = await shop.add(status=409, **options)
+    assert "allows only shared workers with host=db1, as shop, in the mode sandbox" in refusal
+    await shop.add(labels=DB1, user="shop", mode="sandbox")
+
+
+async def test_the_list_holds_for_steps_containers_moves_and_overrides(shop: Shop) -> None:
+    await allow(shop, AS_SHOP, {"type": "nodes", "modes": ["sandbox"]})
+    job = {"name": "a", "namespace": "shop", "schedule": "@daily"}
+    nodes = {"load": {"type": "script", "config": {"run": "load"}}}
+    assert "nodes.load.config" in await shop.call("root", "POST workflows", 409, **job, nodes=nodes)
+    container = {"type": "container", "container": {"image": "alpine"}}
+    await shop.call("root", "POST jobs", 409, **job, dispatch=container)
+    await shop.call("root", "POST jobs", **job | {"namespace": "free"}, dispatch=container)
+    await shop.call("root", "PATCH jobs/free/a", 409, namespace="shop")
+    await shop.add(mode="sandbox")
+    run = await trigger(shop)
+    shop.door.finish(run)
+    rerun = f"POST executions/{run}/replay"
+    await shop.call("root", rerun, 409, change={"options": {"mode": "host"}})
+    await shop.call("root", rerun, change={"options": {"run": "other"}})
+
+
+async def test_a_team_cannot_change_its_list(shop: Shop) -> None:
+    await allow(shop, AS_SHOP)
+    shop.keys["adam"] = await issue_key(shop.client, "adam", ["admin", "namespace:admin"], "shop")
+    await shop.call("adam", "PUT namespaces/shop", 403, allowed_machines=[])
+    await shop.call("adam", "DELETE namespaces/shop", 403)
+
+
+async def test_a_later_list_warns_and_fails_the_runs_that_violate_it(shop: Shop) -> None:
+    await shop.add(labels=DB1)
+    await start_worker(shop, "shared")
+    await allow(shop, OWN)
+    assert "the runs of 1 job will fail (dump)" in shop.warnings
+    await shop.add("another", 409, labels=DB1)
+    await shop.call("ann", f"PATCH {DUMP}", schedule="@hourly")
+    run = await trigger(shop)
+    assert await claimed(shop, "shared") == []
+    ended = await shop.call("ann", f"GET executions/{run}")
+    assert ended["status"] == "failed"
+    assert "the namespace shop does not allow commands on the worker shared" in ended["error"]
+
+
+@pytest.mark.parametrize(
+    ("machine", "permitted", "other"),
+    [(OWN, "own", "shared"), ({"type": "shared_workers", "labels": DB1}, "shared", "own")],
+)
+async def test_equal_labels_do_not_bring_a_run_to_another_type_of_worker(
+    shop: Shop, machine: dict[str, Any], permitted: str, other: str
+) -> None:
+    await allow(shop, machine)
+    await shop.add(labels=DB1)
+    await start_worker(shop, "own", "shop")
+    await start_worker(shop, "shared", "shop", "zebra")
+    run = await trigger(shop)
+    assert await claimed(shop, other) == []
+    await shop.call(permitted, f"DELETE workers/{permitted}?session=s")
+    assert await claimed(shop, other) == [], "the permitted worker may only be restarting"
+    await shop.call(permitted, f"PUT workers/{permitted}", session="s", labels=DB1, places=2)
+    assert await claimed(shop, permitted) == [run]
+
+
+async def test_a_personal_key_for_two_namespaces_makes_no_shared_worker(shop: Shop) -> None:
+    await allow(shop, {"type": "shared_workers"})
+    await shop.add(labels=DB1)
+    await shop.call("root", "POST users", name="adam", roles=["admin"], namespaces=["shop", "lab"])
+    key = await shop.call("root", "POST keys", name="adam", owner="adam")
+    shop.keys["adam"] = bearer(key["secret"])
+    await shop.call("adam", "PUT workers/adam", session="s", labels=DB1, places=2)
+    await trigger(shop)
+    assert await claimed(shop, "adam") == []
+
+
+@pytest.mark.parametrize(
+    "machine", [{}, {"type": "nodes", "labels": DB1}, OWN | {"users": ["*"]}, OWN | {"users": [""]}]
+)
+async def test_an_entry_that_would_be_misread_is_refused(shop: Shop, machine: Any) -> None:
+    await shop.call("root", "POST namespaces", 400, name="shop", allowed_machines=[machine])
+
+
+def test_the_list_needs_all_nodes_to_be_upgraded() -> None:
+    draft = Draft(kind="namespace", namespace="", name="shop", body={"allowed_machines": [OWN]})
+    assert ApplyResources(save=(draft,)).required_level()[0] == 7
