@@ -14,6 +14,7 @@ from engine.core.value import Record
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.jobs.job import JobSpec
 from engine.model.machine import Machine
+from engine.state.levels import Rules
 
 PIN: Final = "name:"
 """Prefix of the label that pins a broadcast entry. Users' labels cannot contain a colon."""
@@ -74,6 +75,11 @@ class Worker(Record, frozen=True, kw_only=True):
         """Return whether a job's runs can go to this worker."""
         labels = spec.labels
         return bool(labels) and spec.namespace in self.scope and self.all_labels.issuperset(labels)
+
+    def can_take_over(self, spec: JobSpec, rules: Rules) -> bool:
+        """Return whether this worker is a reason to take a job's run from an unresponsive one."""
+        is_in_scope = spec.namespace in self.scope or not rules.reassigns_runs_by_namespace
+        return is_in_scope and set(spec.labels).issubset(self.labels)
 
     def is_silent(self, at: Instant) -> bool:
         """Return whether the worker has been out of contact for too long."""

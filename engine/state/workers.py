@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
-from engine.guard.namespace_set import NamespaceSet
+from engine.guard.namespace_set import NamespaceSet, union
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change
@@ -138,17 +138,13 @@ def reassignable_runs(state: State, runs: Sequence[Execution], at: Instant) -> S
     """
     if not runs:
         return runs
-    available_labels = [
-        frozenset(worker.labels)
-        for worker in state.workers.known.values()
-        if not worker.is_silent(at)
-    ]
+    available = [worker for worker in state.workers.known.values() if not worker.is_silent(at)]
     return [
         run
         for run in runs
         if _is_past_grace_period(state, run, at)
         if pinned_worker(state, run)
-        or any(labels.issuperset(state.job_of(run).spec.labels) for labels in available_labels)
+        or any(worker.can_take_over(state.job_of(run).spec, state.rules) for worker in available)
     ]
 
 
@@ -201,14 +197,15 @@ def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
 
 def unserved_runs(state: State, at: Instant, places: NamespaceSet) -> Iterator[UnservedRuns]:
     """Yield the groups of runs in these namespaces that no available worker can run."""
-    available_labels = [
-        worker.all_labels for worker in state.workers.known.values() if not worker.is_lost
+    available = [
+        (worker.all_labels, worker.scope)
+        for worker in state.workers.known.values()
+        if not worker.is_lost
     ]
     for line, namespaces in state.workers.waiting.items():
         wants = _labels_in(line)
-        if any(wants <= labels for labels in available_labels):
-            continue
-        in_scope = (jobs for namespace, jobs in namespaces.items() if namespace in places)
+        unserved = places.except_for(union(scope for labels, scope in available if wants <= labels))
+        in_scope = (jobs for namespace, jobs in namespaces.items() if namespace in unserved)
         jobs = [runs for jobs in in_scope for runs in jobs.values()]
         if not jobs:
             continue

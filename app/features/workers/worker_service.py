@@ -436,17 +436,18 @@ class WorkerService:
 
     def _repeatable(self, name: str, attempts: Iterable[HeldAttempt]) -> tuple[HeldAttempt, ...]:
         """Return the attempts that another worker could repeat if this one stops responding."""
-        other_labels = {worker.labels for worker in self._view.workers() if worker.name != name}
+        others = [worker for worker in self._view.workers() if worker.name != name]
+        rules = self._view.rules()
         repeatable = []
         for attempt in attempts:
             execution = self._leased_execution(name, attempt)
             if execution is None or self._view.is_bound_to_worker(execution):
                 continue
             job = job_of_run(self._view, execution.id)
-            if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
-                required = set(job.spec.labels)
-                if any(required.issubset(labels) for labels in other_labels):
-                    repeatable.append(attempt)
+            if job is None or job.spec.guarantee is Guarantee.AT_MOST_ONCE:
+                continue
+            if any(worker.can_take_over(job.spec, rules) for worker in others):
+                repeatable.append(attempt)
         return tuple(repeatable)
 
     async def _confirm(self, names: list[str]) -> list[str]:

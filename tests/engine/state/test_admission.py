@@ -206,6 +206,18 @@ def test_a_retry_that_waits_for_its_target_frees_its_permit_from_level_4_on(
     assert machine.view.use_of("semaphore/default/db", 9).taken == holders
 
 
+@pytest.mark.parametrize(("level", "lost"), [(6, 1), (7, 0)])
+def test_a_silent_worker_loses_no_run_to_a_worker_of_another_namespace(machine, level, lost):
+    machine.level = level
+    machine.add(**ON_WORKER)
+    machine.join()
+    machine.start(machine.trigger())
+    machine.claim()
+    machine.now += 60 * SECOND
+    machine.join("w2", namespaces=("other",), others=False)
+    assert machine.ok(EndLeases(workers=("w1",))) == lost
+
+
 @pytest.mark.parametrize(
     ("wait_us", "waited"), [(SECOND - 1, ""), (SECOND, "a worker with host=db")]
 )

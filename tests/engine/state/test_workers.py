@@ -370,6 +370,11 @@ def test_runs_without_a_matching_worker_are_reported() -> None:
     (missed,) = view.missed_workers(log.now)
     assert (missed.labels, missed.runs) == ("host=web", 1)
     assert view.missed_workers(log.now, NamespaceSet(frozenset({"blue"}))) == []
+    blue = {"namespaces": ("blue",), "others": False}
+    log.ok(
+        RegisterWorker(worker="w2", session="s", labels=("host=web",), version="", places=1, **blue)
+    )
+    assert view.missed_workers(log.now) == [missed], "that worker serves another namespace"
 
 
 def test_workers_and_fairness_state_survive_a_snapshot() -> None:
