@@ -124,8 +124,9 @@ class Proposer:
         if access.permits(GRANT_ANYTHING):
             return
         for gift in command.granted_access(view):
-            is_own = gift.grantee and gift.grantee == access.person
-            if not is_own and (missing := first_missing_permission(access, gift.access)):
+            if gift.grantee and gift.grantee == access.person:
+                continue
+            if missing := first_missing_permission(access, gift.access, gift.key_namespace):
                 self._on_forbidden(caller, command, missing)
                 raise forbidden(
                     caller, missing, "grant permissions that they do not have themselves"

@@ -16,7 +16,7 @@ from engine.model.kinds.key import KeySpec
 from engine.model.kinds.role import RoleSpec, permissions
 from engine.model.kinds.team import TeamSpec
 from engine.model.kinds.user import UserSpec
-from engine.model.resource import Resource, key_of
+from engine.model.resource import Resource, delegated_namespace, key_of
 
 GRANT_ANYTHING: Final = Need("admin:roles")
 """The permission that lets a caller grant any role, even one that they lack."""
@@ -34,19 +34,26 @@ class Binding(NamedTuple):
 class GrantedAccess(NamedTuple):
     """The access that a change to a user, team or API key grants.
 
-    It grants nothing new to `grantee`, who already has it.
+    It grants nothing new to `grantee`, who already has it. `key_namespace` is the namespace whose
+    administrators manage the API key that gets the access.
     """
 
     access: Access
     grantee: str = ""
+    key_namespace: str = ""
 
 
-def first_missing_permission(held: Access, granted: Access) -> Need | None:
-    """Return a granted permission that the granting user does not hold unconditionally."""
+def first_missing_permission(held: Access, granted: Access, key_namespace: str = "") -> Need | None:
+    """Return a granted permission that the granting user does not hold unconditionally.
+
+    A namespace's administrator is no worker, but may let a key of that namespace be one.
+    """
     for permission in sorted(permissions()):
         missing = granted.namespaces_with(permission).except_for(
             held.where_unconditional(permission)
         )
+        if permission == "worker:run" and key_namespace:
+            missing = missing.except_for(held.administered(permission))
         if missing:
             return Need(permission, "" if missing.others else min(missing.names))
     is_promotion = granted.administered().except_for(held.administered())
@@ -92,7 +99,9 @@ def access_granted_by(
     if kind == "key":
         owner = str((after or {}).get("owner", ""))
         granted = now if is_opened else now - before
-        yield GrantedAccess(_access(known, granted, before - now, within=owner), owner)
+        key = Resource(kind=kind, namespace="", name=name, body=dict(after or {}))
+        access = _access(known, granted, before - now, within=owner)
+        yield GrantedAccess(access, owner, delegated_namespace(key))
         return
     yield GrantedAccess(_access(known, now - before, before - now))
     if kind == "user" and is_opened:

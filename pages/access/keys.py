@@ -106,7 +106,8 @@ def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
         if has_roles and not is_admin:
             hint = "With a role and your namespace, the key belongs to the team instead of you."
-            role = st.selectbox("Role", TEAM_ROLES, None, key="key_role", help=hint) or ""
+            roles = (*TEAM_ROLES, "worker")
+            role = st.selectbox("Role", roles, None, key="key_role", help=hint) or ""
         lasts = st.selectbox("Lifetime", LIFETIMES, key="key_lasts")
         if not (is_admin or (role and namespace)):
             st.caption("This key belongs to you, and never has more permissions than you do.")

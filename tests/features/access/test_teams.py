@@ -376,7 +376,7 @@ KEY = {"name": "k", "roles": ["viewer"], "namespaces": ["shop"]}
         ("PATCH teams/shop", {"namespaces": ["shop", "zebra"]}),
         ("POST apply", {"documents": [{"kind": "team", "name": "zebra", "namespaces": ["shop"]}]}),
         ("POST users", KEY),
-        ("POST keys", KEY | {"roles": ["worker"]}),
+        ("POST keys", KEY | {"roles": ["admin"]}),
         ("POST keys", KEY | {"namespaces": ["*"]}),
         ("POST keys", KEY | {"owner": "zoe"}),
         ("POST keys", KEY | {"certificate": "zoe"}),

@@ -250,3 +250,48 @@ async def test_an_entry_that_would_be_misread_is_refused(shop: Shop, machine: An
 def test_the_list_needs_all_nodes_to_be_upgraded() -> None:
     draft = Draft(kind="namespace", namespace="", name="shop", body={"allowed_machines": [OWN]})
     assert ApplyResources(save=(draft,)).required_level()[0] == 7
+
+
+# ---- a team's own workers ------------------------------------------------------------------------
+
+
+async def test_a_team_adds_a_worker_that_gets_only_its_runs(shop: Shop) -> None:
+    key = await shop.call("ann", "POST keys", name="own", roles=["worker"], namespaces=["shop"])
+    shop.keys["own"] = bearer(key["secret"])
+    await shop.call("own", "PUT workers/own", session="s", labels=DB1, places=2)
+    dispatch = {"type": "command", "command": {"run": "dump", "labels": DB1}}
+    job = {"name": "dump", "namespace": "zebra", "schedule": "@daily", "dispatch": dispatch}
+    await shop.call("root", "POST jobs", **job)
+    shop.door.begin((await shop.call("root", "POST jobs/zebra/dump/trigger"))["id"])
+    await shop.add(labels=DB1)
+    run = await trigger(shop)
+    assert await claimed(shop, "own") == [run]
+
+
+async def test_a_team_gains_nothing_else_through_a_worker_key(shop: Shop) -> None:
+    await shop.call("root", "POST roles", name="scripts", permissions=["worker:run", "command:run"])
+    for key in (
+        {"roles": ["worker"]},
+        {"roles": ["worker"], "namespaces": ["zebra"]},
+        {"roles": ["worker"], "namespaces": ["shop", "zebra"]},
+        {"roles": ["worker"], "namespaces": ["shop"], "certificate": "db1"},
+        {"roles": ["scripts"], "namespaces": ["shop"]},
+    ):
+        await shop.call("ann", "POST keys", 403, name="own", **key)
+    await shop.call("ann", "POST keys", name="own", roles=["worker"], namespaces=["shop"])
+    await shop.call("ann", "PATCH keys/own", 403, namespaces=["shop", "zebra"])
+    await shop.call("ann", "PUT workers/own", 403, session="s", labels=DB1, places=2)
+    await shop.call("root", "POST roles", name="no-workers", denied=["worker:run"])
+    shop.keys["bob"] = await issue_key(
+        shop.client, "bob", ["namespace:admin", "no-workers"], "shop"
+    )
+    await shop.call("bob", "POST keys", 403, name="other", roles=["worker"], namespaces=["shop"])
+
+
+async def test_a_worker_of_another_team_does_not_affect_a_run_by_its_labels(shop: Shop) -> None:
+    await shop.add(labels=DB1)
+    await start_worker(shop, "own", "shop")
+    await start_worker(shop, "foreign", "zebra")
+    await trigger(shop)
+    response = await shop.call("own", "POST workers/own/claim", session="s", turn=1)
+    assert (len(response["orders"]), response.get("fenced", [])) == (1, [])
