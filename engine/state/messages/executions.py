@@ -98,7 +98,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         job = known.job(self.job_id)
         yield from needs_on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
-            yield from target_needs(job_with_change(job, self.change).spec)
+            is_only_timeout = self.change == Change(timeout_us=self.change.timeout_us)
+            before = job.spec if is_only_timeout else None
+            yield from target_needs(job_with_change(job, self.change).spec, before)
             if self.repeats:  # the caller's own change, which cannot be reviewed
                 yield Need("job:enable", job.namespace, job.spec.tags, is_new=True)
                 if any(map(is_sealed, self.repeats.inputs.values())):  # it could redirect them

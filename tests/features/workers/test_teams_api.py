@@ -79,6 +79,17 @@ async def test_a_rollback_or_promotion_needs_the_permission_for_another_command(
     await shop.call("ann", f"POST {DUMP}/canary/promote", 403)
 
 
+async def test_a_team_reruns_a_command_with_more_time_but_no_other_values(shop: Shop) -> None:
+    await shop.add(env={"TABLE": "${{ inputs.table }}"})
+    await shop.call("root", f"PATCH {DUMP}", inputs=[{"name": "table", "default": "a"}])
+    await shop.call("ann", f"POST {DUMP}/trigger", 403, inputs={"table": "b"})
+    run = await trigger(shop)
+    shop.door.finish(run)
+    rerun = f"POST executions/{run}/replay"
+    await shop.call("ann", rerun, 403, change={"timeout": "1h", "options": {"run": "other"}})
+    await shop.call("ann", rerun, change={"timeout": "1h"})
+
+
 async def test_a_team_applies_a_night_plan_with_commands(shop: Shop) -> None:
     for name in "abc":
         await shop.add(name)
