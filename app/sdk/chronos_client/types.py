@@ -61,6 +61,22 @@ class AlarmDetails(TypedDict):
     """The section of the manual that helps, as `PAGE#ANCHOR`."""
 
 
+class AllowedMachine(TypedDict):
+    """Machines on which a namespace's commands may run."""
+
+    type: Literal["own_workers", "shared_workers", "nodes"]
+    """The type of machine. own_workers: workers whose API key is limited to the namespace, so
+    that its team can add them. shared_workers: workers whose key a cluster administrator
+    issued for several namespaces. nodes: the cluster's nodes.
+    """
+    labels: NotRequired[dict[str, str]]
+    """The labels that a worker must have, such as host: db1."""
+    users: NotRequired[list[str]]
+    """The users that a command may run as. It must name one of them. If empty, any user."""
+    modes: NotRequired[list[Literal["host", "sandbox"]]]
+    """The modes that a command may use. If empty, both."""
+
+
 class Anomalies(TypedDict):
     """A job's latest runs, as scored by an anomaly detector.
 
@@ -6406,6 +6422,10 @@ class Namespace(TypedDict):
     """
     denied_hosts: NotRequired[list[str]]
     """The hosts that the namespace may never call, even if allowed_hosts includes them."""
+    allowed_machines: NotRequired[list[AllowedMachine]]
+    """The machines, users and modes that the namespace's commands may use. A command must match
+    one entry. If empty, it may use all of them, including the nodes.
+    """
 
 
 class NamespaceRequest(TypedDict):
@@ -6435,6 +6455,10 @@ class NamespaceRequest(TypedDict):
     """
     denied_hosts: NotRequired[list[str]]
     """The hosts that the namespace may never call, even if allowed_hosts includes them."""
+    allowed_machines: NotRequired[list[AllowedMachine]]
+    """The machines, users and modes that the namespace's commands may use. A command must match
+    one entry. If empty, it may use all of them, including the nodes.
+    """
 
 
 class NamespaceRequestPatch(TypedDict):
@@ -6449,6 +6473,7 @@ class NamespaceRequestPatch(TypedDict):
     weight: NotRequired[float | None]
     allowed_hosts: NotRequired[list[str] | None]
     denied_hosts: NotRequired[list[str] | None]
+    allowed_machines: NotRequired[list[AllowedMachine] | None]
 
 
 class NamespaceUse(TypedDict):
