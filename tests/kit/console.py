@@ -121,3 +121,9 @@ def navigate(page: Page, url: str) -> None:
         page.evaluate(GO_TO, url)
         empty_page.wait_for(state="detached")
     idle(page)
+
+
+def choose_in_menu(page: Page, entry: str) -> None:
+    """Choose an entry of the menu of rare actions in a page's header."""
+    page.locator("[class*=st-key-actions_]").get_by_role("button", name="More").click()
+    page.get_by_role("menuitem", name=entry).click()

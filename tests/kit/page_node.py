@@ -135,10 +135,16 @@ def unescaped_texts(app: AppTest) -> str:
 
 
 def buttons(app: AppTest) -> list[str]:
-    return [button.label for button in app.button]
+    """Return the labels of the page's buttons, and of the entries of its menus."""
+    entries = [entry for menu in app.menu_button for entry in menu.options]
+    return [button.label for button in app.button] + entries
 
 
 def press(app: AppTest, label: str) -> AppTest:
+    """Press the button with this label, or else choose it in the first menu that has it."""
+    menus = [menu for menu in app.menu_button if label in menu.options]
+    if menus and label not in [button.label for button in app.button]:
+        return menus[0].click(label).run(timeout=90)
     (button,) = (button for button in app.button if button.label == label)
     return button.click().run(timeout=90)
 

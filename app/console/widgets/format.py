@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -52,6 +52,16 @@ def plain(text: str | None) -> str:
     return _MARKDOWN_CHARACTERS.sub(r"\\\1", " ".join((text or "").split()))
 
 
+def code_span(text: str) -> str:
+    """Return untrusted text as Markdown code, whatever backticks it contains.
+
+    >>> code_span("no `day`")
+    '`` no `day` ``'
+    """
+    fence = "`" * (1 + max(map(len, re.findall("`+", text)), default=0))
+    return f"{fence} {' '.join(text.split())} {fence}"
+
+
 def health_label(job: Mapping[str, Any]) -> str:
     """Return a job's health in words, or "" if the cluster has a node of an earlier release."""
     return str(job.get("health", "")).replace("_", " ")
@@ -70,6 +80,35 @@ def clock(text: str | None, zone: str = "UTC") -> str:
     """
     instant = moment(text)
     return instant.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S") if instant else "–"
+
+
+def short_day(day: date) -> str:
+    """Format a recent date.
+
+    >>> short_day(date(2027, 1, 1))
+    'Fri 1 Jan'
+    """
+    return f"{day:%a %-d %b}"
+
+
+def short_time(text: str, zone: str, now: datetime) -> str:
+    """Format a timestamp with as much of its date as a reader needs, and seconds if it has any.
+
+    >>> now = datetime(2027, 1, 2, 9, tzinfo=UTC)
+    >>> [short_time(f"{day}T02:00Z", "UTC", now) for day in ("2027-01-02", "2026-12-31")]
+    ['02:00 today', '02:00 on Thu 31 Dec 2026']
+    """
+    local = datetime.fromisoformat(text).astimezone(ZoneInfo(zone))
+    today = now.astimezone(ZoneInfo(zone)).date()
+    day = f"on {short_day(local.date())}" + ("" if local.year == today.year else f" {local.year}")
+    near = {-1: "yesterday", 0: "today", 1: "tomorrow"}
+    time = f"{local:%H:%M:%S}" if local.second else f"{local:%H:%M}"
+    return f"{time} {near.get((local.date() - today).days, day)}"
+
+
+def display_now() -> datetime:
+    """Return the current time, for words such as "2 min ago"."""
+    return datetime.now(UTC)  # noqa: TID251  # only for display
 
 
 def localize_timestamps(message: str, zone: str) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -15,14 +15,30 @@ from app.console.widgets.format import manual_link, plain
 
 
 @contextmanager
-def header(title: str, caption: str = "") -> Iterator[None]:
-    """Show a page's title and caption. Content in the block appears at the right."""
+def header(
+    title: str,
+    caption: str | Callable[[], None] = "",
+    *,
+    parent: tuple[str, Callable[[], None]] | None = None,
+) -> Iterator[None]:
+    """Show a page's title and caption. Content in the block appears at the right.
+
+    Args:
+        title: the name of the page, or of what it shows.
+        caption: a text, or a function that draws one.
+        parent: the name of what the page belongs to, and a function that opens it.
+    """
     name = "".join(filter(str.isalnum, title))  # the stylesheet stacks these containers on phones
     row = st.container(horizontal=True, vertical_alignment="center", key=f"head_{name}")
     with row:
         with st.container(horizontal=True, key=f"heading_{name}"):
+            if parent and st.button(plain(parent[0]), type="tertiary", key="open_parent"):
+                parent[1]()
             st.markdown(f"## {plain(title)}", anchors=False, width="content")
-            if caption:
+            if callable(caption):
+                with st.container(key="live_caption"):
+                    caption()
+            elif caption:
                 st.caption(plain(caption), width="content")
         with st.container(
             horizontal=True,
@@ -41,6 +57,21 @@ def card(title: str, caption: str = "", *, key: str) -> Iterator[None]:
         grey = f" &nbsp; :gray[{caption}]" if caption else ""
         st.markdown(f"**{title}**{grey}")
         yield
+
+
+@contextmanager
+def section(title: str, caption: str = "", *, key: str) -> Iterator[None]:
+    """Show a bold title and a grey caption above some content, without a border."""
+    with st.container(key=f"section_{key}", gap="xsmall"):
+        grey = f" &nbsp; :gray[{caption}]" if caption else ""
+        st.markdown(f"**{title}**{grey}")
+        yield
+
+
+def more_menu(actions: Mapping[str, Callable[[], object]], *, key: str) -> None:
+    """Show the `···` menu of rare actions, and carry out the one that the user chooses."""
+    if actions and (chosen := st.menu_button("More", [*actions], key=f"menu_of_{key}")):
+        actions[chosen]()
 
 
 def list_and_details(widths: Sequence[int] = (3, 2)) -> tuple[Any, Any]:
