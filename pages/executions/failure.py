@@ -10,7 +10,7 @@ from app.client.errors import ApiError, Unreachable
 from app.client.run_summary import is_heartbeat_run, runs_a_command
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 from pages.executions.log_viewer import line_links
 from pages.executions.run_table import FAILED, failure_line
@@ -52,7 +52,7 @@ def show_new_lines(console: Console, run: types.ExecutionDetail) -> None:
         return
     shown = f"{len(new['lines'])} of " if len(new["lines"]) < new["total"] else ""
     caption = f"{shown}{counted(new['total'], 'line')} that {runs} did not have{scope}"
-    with card("New since the last success", caption, key="new_lines"):
+    with section("New since the last success", caption, key="new_lines"):
         link = {"id": run["id"], "attempt": new["attempt"]}
         line_links([{**line, **link} for line in new["lines"]], key="new_lines")
 

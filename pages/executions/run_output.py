@@ -31,18 +31,18 @@ DOWNLOAD_BYTES_MAX: Final = 50 << 20
 def run_output(console: Console, execution: types.ExecutionDetail) -> None:
     """Show the output of the latest attempt or the one in the URL, and follow a running one."""
     is_live = execution["status"] == "running" and _has_log(execution)
-    st.fragment(_card, run_every="1s" if is_live else None)(console, execution)
+    st.fragment(_output, run_every="1s" if is_live else None)(console, execution)
 
 
 def _has_log(execution: types.ExecutionDetail) -> bool:
     return not is_call(execution) and not is_workflow_run(execution)
 
 
-def _card(console: Console, execution: types.ExecutionDetail) -> None:
+def _output(console: Console, execution: types.ExecutionDetail) -> None:
     identity, has_log = execution["id"], _has_log(execution)
     attempts = {attempt["attempt"]: attempt for attempt in execution.get("attempts_detail", [])}
     running = [execution["attempts"]] if execution["status"] == "running" else []
-    with st.container(border=True, key="card_output", gap="xsmall"):
+    with st.container(key="card_output", gap="xsmall"):
         toolbar = st.container(horizontal=True, vertical_alignment="center")
         with toolbar:
             st.markdown("**Output**" if has_log else "**Response**", width="stretch")

@@ -12,7 +12,7 @@ from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.schema_form import EMPTY_VALUES
 from app.console.widgets.target import MAIN_TYPES
 from app.formats.document import write_yaml
@@ -27,6 +27,9 @@ from pages.jobs.periods import has_periods
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+VIEW_KEY: Final = "definition_view"
+EDITOR_PARAMS: Final = {"job_tab": "Definition", VIEW_KEY: "Editor"}
+"""The URL parameters that open a workflow's editor on its page."""
 TARGET_LINES_MAX: Final = 8
 NODE_DEFAULT_FIELDS: Final = ("timeout", "missed_run_policy", "retry_policy")
 """The fields whose defaults depend on a node's settings."""
@@ -38,19 +41,24 @@ def protocol_of(job: Mapping[str, Any]) -> str:
     return dispatch["type"] if dispatch else "http"
 
 
+def read_job(console: Console, identity: str) -> types.Job | None:
+    """Return a job, or None if it does not exist."""
+    try:
+        return console.client.jobs.read(identity)
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        return None
+
+
 def find_job(console: Console, identity: str, param: str = "id") -> types.Job | None:
     """Read the job that a URL parameter names, or return None if it does not exist.
 
     A name in the URL is replaced with the ID, so that the page stays with this job even if another
     one takes its name.
     """
-    try:
-        job = console.client.jobs.read(identity)
-    except ApiError as error:
-        if error.code != "NOT_FOUND":
-            raise
-        return None
-    if identity != job["id"]:
+    job = read_job(console, identity)
+    if job and identity != job["id"]:
         st.query_params[param] = job["id"]
     return job
 
@@ -77,7 +85,7 @@ def redacted_fields(document: Mapping[str, Any]) -> list[str]:
     return [path for path, text in texts_in(document) if HIDDEN in text and path.startswith(paths)]
 
 
-def definition_tab(console: Console, job: types.Job) -> None:
+def show_definition(console: Console, job: types.Job) -> None:
     """Show a job as YAML."""
     document = editable_fields(job)
     if not st.toggle("Show default values", key="job_defaults", bind="query-params"):
@@ -88,18 +96,16 @@ def definition_tab(console: Console, job: types.Job) -> None:
     st.code(write_yaml(document), language="yaml", wrap_lines=True)
 
 
-def target_card(console: Console, job: types.Job) -> None:
+def target_section(console: Console, job: types.Job) -> None:
     """Show what each run of a job does."""
     kind = protocol_of(job)
-    with card("Target", plain(MAIN_TYPES.get(kind, kind)), key="job_target"):
+    with section("Target", plain(MAIN_TYPES.get(kind, kind)), key="job_target"):
         if webhook := job.get("webhook"):
             st.code(f"{webhook['method']} {webhook['url']}", language=None, wrap_lines=True)
             if connection := webhook.get("connection"):
                 st.caption(f"Uses the connection {plain(connection)}.")
         elif kind == "heartbeat":
             st.markdown("Chronos does not start this job. It expects a ping for each run.")
-        elif kind == "workflow":
-            console.link("Open the workflow", "workflow", id=job["id"])
         else:
             options = _target_options(console, job)
             if kind == "command" and isinstance(options.get("run"), str):
@@ -152,8 +158,13 @@ def _without_defaults(document: Mapping[str, Any], defaults: Mapping[str, Any]) 
     return short
 
 
+def is_editor_open() -> bool:
+    """Return whether a workflow's page shows its editor."""
+    return all(st.query_params.get(name) == value for name, value in EDITOR_PARAMS.items())
+
+
 def open_editor(console: Console, job: types.Job) -> None:
     """Switch to the editor for a job's whole definition."""
     if protocol_of(job) == "workflow":
-        console.go("workflow", id=job["id"], workflow_tab="Editor")
+        console.go("job", id=job["id"], **EDITOR_PARAMS)
     console.go("editor", id=job["id"])

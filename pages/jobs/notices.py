@@ -12,7 +12,6 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.table import Cell, Link, badge
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -52,7 +51,7 @@ def notice_link(notice: types.Notice) -> Link:
     """Return the page on which the user acts on a notice."""
     identity, job = notice["id"], notice["job_id"]
     links = {
-        "approval": Link("workflow", {"id": job, "run": identity}),
+        "approval": Link("execution", {"id": identity}),
         "review": Link("job", {"id": job, "job_tab": "Versions"}),
         "anomaly": Link("anomalies", {"finding": identity}),
         "recommendation": Link("schedules", {"job": notice["job"]}),
@@ -70,17 +69,16 @@ def notice_badges(notices: Sequence[types.Notice]) -> list[Cell]:
     ]
 
 
-def notices_card(console: Console, job: types.Job) -> None:
-    """Show a job's notices, if it has any. The page's own banner asks for a review."""
-    notices = [
-        row for row in read_notices(console, [job["id"]])["notices"] if row["kind"] != "review"
-    ]
-    if not notices:
-        return
-    with card("Needs attention", key="job_notices"):
-        for notice in notices:
-            kind, link = KINDS[notice["kind"]], notice_link(notice)
-            with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
-                text = f":{kind.color}-badge[{kind.label}] {plain(notice['text'])}"
-                st.markdown(text, width="stretch")
-                console.link(kind.action, link.page, **link.params)
+def job_notices(console: Console, job_ids: Sequence[str]) -> list[types.Notice]:
+    """Return the notices of a job and its steps, once each. Its page has a banner for a review."""
+    notices = read_notices(console, job_ids)["notices"]
+    distinct = {(row["kind"], row["id"], row["text"]): row for row in notices}
+    return [notice for notice in distinct.values() if notice["kind"] != "review"]
+
+
+def show_notice(console: Console, notice: types.Notice) -> None:
+    """Show a notice on one line, with the link to where the user acts on it."""
+    kind, link = KINDS[notice["kind"]], notice_link(notice)
+    with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
+        st.markdown(f":{kind.color}-badge[{kind.label}] {plain(notice['text'])}", width="stretch")
+        console.link(kind.action, link.page, **link.params)

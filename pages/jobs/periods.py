@@ -34,11 +34,9 @@ def after_upstream(job: Mapping[str, Any]) -> str:
 
 def describe_timing(job: types.Job, schedule_words: str) -> str:
     """Return one line that says when a job runs, and what it covers."""
-    dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
+    text = schedule_words
     if job.get("follows_upstream"):
-        parts = [after_upstream(job), schedule_words]
-    else:
-        parts = [schedule_words, f"{job['schedule']}{dialect}"]
+        text = f"{after_upstream(job)} · {text}"
     if covers := job.get("covers"):
-        parts.append(f"covers {COVERS[covers]}")
-    return " · ".join(parts)
+        text += f", for {COVERS[covers]}"
+    return text

@@ -55,6 +55,7 @@ def why(console: Console, job: types.Job) -> None:
                     f"{label}: {clock(fire, zone)}",
                     "job",
                     id=job["id"],
-                    job_tab="Troubleshoot",
+                    job_tab="Runs",
+                    runs_view="Troubleshoot",
                     why_at=fire,
                 )

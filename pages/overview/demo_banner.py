@@ -48,7 +48,7 @@ def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, str,
         for run in failed["executions"]:
             yield "See why the backup failed", "execution", {"id": run["id"]}
     if job_id := job_ids.get("workflow"):
-        yield "Approve a workflow run", "workflow", {"id": job_id}
+        yield "Approve a workflow run", "job", {"id": job_id}
     yield "Apply a recommendation", "schedules", {}
     yield "Find what got slower", "anomalies", {"type": "slowdown"}
     yield "Query the history", "sql", {"query": "demo-hours-by-namespace"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -12,11 +12,15 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.live import live
+from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
 from pages.work.repair import RepairDraft, repair_dialog
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
+
+OUTSTANDING_SINCE: Final = "30d"
+"""How far back a job's page looks for work to repair."""
 
 
 def read_work(console: Console, run_id: str) -> types.Work | None:
@@ -74,10 +78,31 @@ def repair_button(console: Console, work: types.Work | None, *, is_primary: bool
     """Offer the repair of a lost or out-of-date fire time."""
     if not (work and can_repair(work)):
         return
-    if st.button("Repair", type="primary" if is_primary else "secondary", icon=":material/build:"):
+    if st.button("Repair", type="primary" if is_primary else "secondary"):
         at, last = work["scheduled_time"], work["last_fire_time"] or ""
         selection: types.WorkSelection = {"job": work["job_id"], "at": at, "through": last}
         repair_dialog(console, RepairDraft({"selection": [selection]}))
+
+
+def repair_job_button(console: Console, job: types.Job) -> bool:
+    """Offer the repair of a job's outstanding fire times, and return whether it has any."""
+    if not all(console.may(f"execution:{verb}", job["namespace"]) for verb in ("read", "replay")):
+        return False
+    try:
+        listed = console.client.work.list(
+            job=[job["id"]], since=OUTSTANDING_SINCE, outstanding=True
+        )
+    except ApiError:  # the page does not need the history
+        return False
+    if not (lost := [*filter(can_repair, listed["work"])]):
+        return False
+    fires = sum(work["fires"] for work in lost)
+    noun = "day" if fires == len({work["date"] for work in lost}) else "run"
+    label = "Repair" if listed["more"] else f"Repair {counted(fires, noun)}"
+    if st.button(label, type="primary", key="repair_job"):
+        since = TimeRange.parse(OUTSTANDING_SINCE).since or ""
+        repair_dialog(console, RepairDraft({"jobs": [job["id"]], "since": since}))
+    return True
 
 
 def offer_repair(console: Console, job: Mapping[str, Any]) -> None:
@@ -85,7 +110,9 @@ def offer_repair(console: Console, job: Mapping[str, Any]) -> None:
     if not console.may("execution:read", job["namespace"]):
         return
     try:
-        listed = console.client.work.list(job=[job["id"]], since="30d", outstanding=True)
+        listed = console.client.work.list(
+            job=[job["id"]], since=OUTSTANDING_SINCE, outstanding=True
+        )
     except ApiError:  # the job can be run without its history
         st.caption("Whether this job has outstanding work cannot be checked at the moment.")
         return

@@ -22,6 +22,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.targets.workflow import CONFIGS
 from engine.model.workflows.workflow_document import STEPS
 from engine.timing.parse import MANUALLY
+from pages.jobs.definition import EDITOR_PARAMS
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.editor_state import CanvasState, canvas_state_for
 from pages.workflows.prerequisites import show_missing_prerequisites
@@ -30,7 +31,6 @@ from pages.workflows.steps import step_form
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE: Final = "workflow"
 FAILED_RUN: Final = "failed_run"
 """The URL parameter for the run from which the editor was opened, and which it offers to resume."""
 FORM_FIELDS: Final = ("name", "schedule")
@@ -108,14 +108,14 @@ def edit_step_link(
     """
     if name in workflow["nodes"] and console.may("workflow:update", workflow["namespace"]):
         run = {FAILED_RUN: failed_run} if failed_run else {}
-        console.link("Edit step", PAGE, id=workflow["id"], workflow_tab="Editor", step=name, **run)
+        console.link("Edit step", "job", id=workflow["id"], step=name, **EDITOR_PARAMS, **run)
 
 
 def _resume_bar(console: Console, writing: Draft, stored: types.Workflow, run: str) -> None:
     """Show a link back to a failed run, and a button that saves the workflow and resumes it."""
     with st.container(border=True, horizontal=True, vertical_alignment="center"):
         st.markdown("Resuming the failed run uses the version that you save.", width="stretch")
-        console.link("Back to the run", PAGE, id=stored["id"], run=run)
+        console.link("Back to the run", "execution", id=run)
         may_resume = console.may("execution:replay", stored["namespace"])
         if not (may_resume and st.button("Save and resume", icon=":material/replay:")):
             return
@@ -127,7 +127,7 @@ def _resume_bar(console: Console, writing: Draft, stored: types.Workflow, run: s
         ),
     )
     if resumed is not None:
-        console.go(PAGE, id=stored["id"], run=resumed["id"])
+        console.go("execution", id=resumed["id"])
     st.caption(f"Saved as version {writing.version}, but the run was not resumed.")
 
 
@@ -135,7 +135,7 @@ def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workf
     """Show the workflow's name and schedule as fields, and the Save button."""
     permission = "workflow:update" if stored else "workflow:create"
     may_save = console.may(permission, stored["namespace"] if stored else "")
-    name, schedule, button = st.columns([3, 3, 1], vertical_alignment="bottom")
+    name, schedule, button = st.columns([5, 5, 2], vertical_alignment="bottom")
     name.text_input("Name", **_bind_to_yaml(drawing, "name", empty=""))
     schedule.text_input(
         "Schedule",
@@ -150,7 +150,7 @@ def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workf
         if stored:
             st.rerun()
         drawing.writing.discard()
-        console.go(PAGE, id=saved["id"])
+        console.go("job", id=saved["id"])
 
 
 def _bind_to_yaml(drawing: CanvasState, field: str, *, empty: str) -> dict[str, Any]:

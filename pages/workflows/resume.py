@@ -11,7 +11,6 @@ from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.run_inputs import changed_inputs
-from pages.workflows.editor import PAGE
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -20,12 +19,17 @@ STEPS_SHOWN: Final = 12
 _HEADINGS: Final = {"run": "Will run", "continue": "Will continue", "reuse": "Will be reused"}
 
 
+def is_resumable(run: types.WorkflowRun) -> bool:
+    """Return whether a run can be resumed once it has ended."""
+    return run["status"] != "success" and not run.get("resumed_as")
+
+
 def resume_button(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
     """Show the button that opens the dialog."""
     ref, identity, version = workflow["id"], run["id"], workflow["version"]
     has_failed_step = any(state["status"] == "failed" for state in run["node_states"].values())
     label = "Resume from failed step" if has_failed_step else "Resume run"
-    with st.popover(label, icon=":material/replay:", type="primary"):
+    with st.popover(label, type="primary"):
         st.markdown(f"The new run uses the current version of the workflow, **version {version}**.")
         inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
         request: types.Restart = {"inputs": inputs, "repeat_changed": True}
@@ -49,7 +53,7 @@ def resume_button(console: Console, workflow: types.Workflow, run: types.Workflo
         "Resumed",
     )
     if fresh is not None:
-        console.go(PAGE, id=ref, run=fresh["id"])
+        console.go("execution", id=fresh["id"])
 
 
 def _preview(console: Console, run: types.WorkflowRun, request: types.Restart) -> list[str] | None:

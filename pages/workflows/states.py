@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
+from graphlib import TopologicalSorter
 from typing import TYPE_CHECKING, Final
 
 from analytics.charts.colors import STATUS_COLOR
@@ -54,8 +56,22 @@ def step_needing_attention(workflow: types.Workflow, run: types.WorkflowRun) -> 
     for name, state in states.items():
         if state["status"] == "waiting" and is_approval_step(workflow, name):
             return name
+    return first_failed_step(states)
+
+
+def first_failed_step(states: Mapping[str, types.NodeState]) -> str:
+    """Return the step that failed first, or "" if none did."""
     failed = [name for name, state in states.items() if state["status"] in FAILED]
     return min(failed, key=lambda name: states[name].get("ended_at") or "", default="")
+
+
+def ordered_steps(workflow: types.Workflow) -> list[str]:
+    """Return a workflow's steps in the order in which they run. Compensations come last."""
+    nodes = workflow["nodes"]
+    sorter = TopologicalSorter[str](dict.fromkeys(nodes, ()))
+    for edge in workflow["edges"]:
+        sorter.add(edge["target_node"], edge["source_node"])
+    return sorted(sorter.static_order(), key=lambda name: bool(nodes[name].get("compensates")))
 
 
 def is_approval_step(workflow: types.Workflow, name: str) -> bool:

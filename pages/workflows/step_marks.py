@@ -9,7 +9,6 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from engine.model.workflows.step_output import parse_output, text_output
-from pages.workflows.editor import PAGE
 from pages.workflows.states import FAILED, OPEN
 
 if TYPE_CHECKING:
@@ -27,7 +26,7 @@ def mark_step_form(
     step, identity = (workflow["id"], run["id"], name), f"mark_{run['id']}_{name}"
     is_open = run["status"] in OPEN
     with (
-        st.expander("Mark as done or skip"),
+        st.expander("Mark as done or skip", type="compact"),
         st.form(identity, border=False, enter_to_submit=False),
     ):
         effect = "The step is stopped, and the run" if is_open else "A new run"
@@ -58,7 +57,7 @@ def mark_step_form(
 
     action = f"{identity}_{is_done}_{note}_{output}_{force}"
     if continued := console.carry_out(action, send, "Marked as done" if is_done else "Skipped"):
-        console.go(PAGE, id=workflow["id"], run=continued["id"], step=name)
+        console.go("execution", id=continued["id"], step=name)
 
 
 def _can_mark(

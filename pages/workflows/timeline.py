@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
+from app.console.widgets.format import display_now
 from engine.core.english import counted
 from pages.workflows.states import COLORS, duration_of
 
@@ -45,7 +46,7 @@ def step_bars(run: types.WorkflowRun, now: datetime) -> list[dict[str, Any]]:
 
 def run_timeline(run: types.WorkflowRun) -> None:
     """Show when each step of a workflow run started and ended."""
-    bars = step_bars(run, datetime.now(UTC))  # noqa: TID251  # only extends the unfinished bars
+    bars = step_bars(run, display_now())
     if not bars:
         st.caption("No step has started in this run.")
         return

@@ -14,16 +14,13 @@ from app.console.table import (
     table,
     text,
 )
-from app.console.widgets.format import plain
-from app.console.widgets.layout import card
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def worker_results(console: Console, run: types.WorkflowRun) -> None:
-    """Show a table for each step that ran on every worker. A row opens that worker's run."""
+def worker_results(console: Console, run: types.WorkflowRun, step: str) -> None:
+    """Show a table if a step ran on every worker. A row opens that worker's log."""
     columns: list[Column[Mapping[str, Any]]] = [
         Column(
             "Worker", lambda row: text(row["worker"], _run_link(row)), order=itemgetter("worker")
@@ -33,14 +30,9 @@ def worker_results(console: Console, run: types.WorkflowRun) -> None:
             "Result", lambda row: row.get("error") or str(row.get("output") or ""), style="prose"
         ),
     ]
-    for name, state in run["node_states"].items():
-        results = state.get("workers")
-        if not results:
-            continue
-        workers, key = counted(len(results), "worker"), f"workers_{run['id']}_{name}"
-        with card(plain(name), workers, key=key):
-            identify = itemgetter("worker", "worker")
-            table(console, results, columns, key=f"{key}_table", noun="worker", identify=identify)
+    if results := run["node_states"][step].get("workers"):
+        key, identify = f"workers_{run['id']}_{step}", itemgetter("worker", "worker")
+        table(console, results, columns, key=key, noun="worker", identify=identify)
 
 
 def _run_link(result: Mapping[str, Any]) -> Link | None:

@@ -1,9 +1,9 @@
-"""Console page that lists workflows, and shows the runs, graph, editor and versions of each."""
+"""Console page that lists workflows, and draws a new one."""
 
 from __future__ import annotations
 
 from operator import itemgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -19,19 +19,10 @@ from app.console.table import (
     text,
     when,
 )
-from app.console.widgets.button_keys import is_click_current, subject_key
-from app.console.widgets.layout import confirm_button, empty_state, header
-from app.console.widgets.run_inputs import run_button_with_inputs
-from app.console.widgets.started_by import started_by
+from app.console.widgets.layout import empty_state, header
 from engine.timing.parse import MANUALLY
-from pages.jobs.review import review_notice
-from pages.triggers.job_trigger import new_trigger_button
-from pages.work.run_work import offer_repair
-from pages.workflows.definition import workflow_graph, workflow_versions
+from pages.jobs.definition import EDITOR_PARAMS
 from pages.workflows.editor import workflow_draft, workflow_editor
-from pages.workflows.grid import runs_grid
-from pages.workflows.prerequisites import show_missing_prerequisites
-from pages.workflows.runs import workflow_run
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -44,17 +35,24 @@ PAGE = Page(
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000
+FORMER_TABS: Final = {
+    "Graph": {"job_tab": "Definition"},
+    "Editor": EDITOR_PARAMS,
+    "Versions": {"job_tab": "Versions"},
+}
+"""The tabs that this page had for one workflow, and their parameters on the job's page."""
 
 
 def render(console: Console) -> None:
-    identity, run = st.query_params.get("id", ""), st.query_params.get("run", "")
-    if identity and run:
-        workflow_run(console, console.client.workflows.read(identity), run)
-    elif identity:
-        _workflow(console, console.client.workflows.read(identity))
-    elif "new" in st.query_params:
-        with header("New workflow"):
-            _back_button(console)
+    params = st.query_params.to_dict()
+    if params.get("id"):  # a link of an earlier release
+        replacement = FORMER_TABS.get(params.pop("workflow_tab", ""), {})
+        if run := params.pop("run", ""):
+            console.go("execution", **{**params, "id": run})
+        console.go("job", **{**params, **replacement})
+    elif "new" in params:
+        with header("New workflow", parent=("Workflows", lambda: console.go("workflow"))):
+            pass
         workflow_editor(console, workflow_draft(console, None), None)
     else:
         _list(console)
@@ -82,9 +80,7 @@ def _list(console: Console) -> None:
     columns: list[Column[types.Workflow]] = [
         Column(
             "Workflow",
-            lambda row: lines(
-                text(row["name"], Link("workflow", {"id": row["id"]})), row["namespace"]
-            ),
+            lambda row: lines(text(row["name"], Link("job", {"id": row["id"]})), row["namespace"]),
             order=itemgetter("name", "namespace"),
         ),
         Column(
@@ -123,83 +119,3 @@ def _next_run(console: Console, workflow: types.Workflow) -> Cell:
     if not workflow["enabled"] and workflow["schedule"] != MANUALLY:
         return "Disabled"
     return when(workflow["next_run"], console.zone_of(workflow))
-
-
-def _workflow(console: Console, workflow: types.Workflow) -> None:
-    """Show a saved workflow, and draw only the tab that is open."""
-    top = st.container()
-    runs, graph, editor, versions = st.tabs(
-        ["Runs", "Graph", "Editor", "Versions"], key="workflow_tab", bind="query-params"
-    )
-    draft = workflow_draft(console, workflow) if editor.open else None
-    namespace = workflow["namespace"]
-    schedule = console.client.jobs.next_fires(workflow["id"], count=1)["words"]
-    caption = f"{schedule} · version {workflow['version']}"
-    with top:
-        with header(f"{namespace}/{workflow['name']}", caption):
-            _back_button(console)
-            new_trigger_button(console, workflow)
-            if console.may("workflow:delete", namespace):
-                _delete_button(console, workflow)
-            if console.may("job:trigger", namespace):
-                _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
-        review_notice(console, workflow)
-        if runs.open and workflow["schedule"] != MANUALLY:
-            offer_repair(console, workflow)
-        started_by(console, workflow)
-        if not draft:  # the editor checks the unsaved text instead
-            show_missing_prerequisites(console, workflow)
-    if draft:
-        with editor:
-            workflow_editor(console, draft, workflow)
-    elif graph.open:
-        with graph:
-            workflow_graph(console, workflow)
-    elif versions.open:
-        with versions:
-            workflow_versions(console, workflow)
-    else:
-        with runs:
-            runs_grid(console, workflow)
-
-
-def _back_button(console: Console) -> None:
-    if st.button("All workflows", icon=":material/arrow_back:"):
-        console.go("workflow")
-
-
-def _run_button(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
-    """Show the button that runs the saved workflow, after asking for its inputs."""
-    icon = ":material/play_arrow:"
-    inputs = run_button_with_inputs(stored, "Run", icon, disabled=is_changed)
-    if not is_click_current(inputs is not None, "run_workflow", stored["id"]):
-        return
-    run = console.carry_out(
-        f"run_{stored['id']}_{hash(str(inputs))}",
-        lambda key: console.client.workflows.trigger(
-            stored["id"], {"inputs": inputs or {}}, idempotency_key=key
-        ),
-        "Running",
-    )
-    if run is not None:
-        console.go("workflow", id=stored["id"], run=run["id"])
-
-
-def _delete_button(console: Console, stored: types.Workflow) -> None:
-    def delete() -> None:
-        done = console.carry_out(
-            f"delete_{stored['id']}",
-            lambda key: console.client.workflows.delete(stored["id"], idempotency_key=key),
-            "Deleted",
-        )
-        if done is not None:
-            console.go("workflow")
-
-    effect = "The workflow's active runs will be cancelled. Their history is kept."
-    confirm_button(
-        "Delete",
-        subject_key("delete_workflow", stored["id"], stored["version"]),
-        effect,
-        delete,
-        ":material/delete:",
-    )

@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page
 
-from tests.browser.test_console import accessibility_violations, idle
+from tests.browser.test_console import accessibility_violations
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import navigate
 
@@ -105,7 +105,5 @@ def test_page_has_no_serious_accessibility_violations(
 def test_job_statistics_have_no_serious_accessibility_violations(
     console: str, tab: Page, names: dict[str, str]
 ) -> None:
-    navigate(tab, f"{console}/job?id={names['job']}")
-    tab.get_by_role("tab", name="Statistics").click()
-    idle(tab)
+    navigate(tab, f"{console}/job?id={names['job']}&job_tab=Runs&runs_view=Statistics")
     assert not accessibility_violations(tab)

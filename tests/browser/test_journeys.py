@@ -18,6 +18,7 @@ from tests.browser.test_console import (
     idle,
 )
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import choose_in_menu
 
 pytestmark = pytest.mark.browser
 
@@ -47,7 +48,7 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     idle(page)
     expect(page.get_by_text("HTTP 503").first).to_be_visible()
 
-    page.get_by_role("button", name="Replay", exact=True).click()
+    choose_in_menu(page, "Replay")
     expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
     idle(page)
     page.get_by_role("button", name="Compare with the last success").click()
@@ -94,9 +95,11 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
 
     idle(page)
     page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("heading", name="default/my-workflow")).to_be_visible()
+    expect(page.get_by_role("heading", name="my-workflow")).to_be_visible()
     idle(page)  # Streamlit can drop a click while it is still drawing the page
+    page.get_by_role("button", name="Run now").click()
     page.get_by_role("button", name="Run", exact=True).click()
+    page.get_by_role("tab", name="Graph").click()
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("join-2, join, success"))).to_be_visible()
     stored = node.request("GET", "/api/v1/workflows/default/my-workflow")
@@ -112,7 +115,7 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     }
     document = {"name": "file-load", "nodes": steps, "edges": ["load -> sign"]}
     workflow = node.request("POST", "/api/v1/workflows", json=document)["id"]
-    page.goto(f"{console}/workflow?id={workflow}")
+    page.goto(f"{console}/workflow?id={workflow}")  # a former URL
     idle(page)
     page.get_by_role("button", name="New trigger").click()
     page.get_by_role("radio", name="File").click()
@@ -122,13 +125,16 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     expect(page.get_by_role("link", name="default/file-load-file")).to_be_visible()
     (inbox / "monday.csv").write_text("id\n7\n")
     idle(page)
-    page.get_by_role("link", name=re.compile("^sign in the run .*: waiting")).click()
-    page.wait_for_url("**run=*")
+    page.get_by_role("link", name=re.compile("^sign on .*: waiting")).click()
+    page.wait_for_url("**/execution?*step=sign*")
     expect(page.get_by_text("Publish it?", exact=True)).to_be_visible()
     idle(page)
     page.get_by_role("button", name="Approve").click()
-    run = page.get_by_label("Steps of the run")
-    expect(run.get_by_role("group", name=re.compile("sign, approval, success"))).to_be_visible()
+    expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
+    idle(page)
+    page.locator(".st-key-run_steps").get_by_role("button", name="load").click()
+    expect(page.locator(".st-key-card_output")).to_contain_text("HTTP 200")
+    assert not accessibility_violations(page)
 
 
 def test_job_is_created_from_a_natural_language_description(

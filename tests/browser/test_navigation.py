@@ -32,8 +32,8 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     page.get_by_role("link", name="follow-me").click()
     page.wait_for_url(f"**/job?id={job}")
     idle(page)
-    runs = page.get_by_test_id("stMetricValue").first
-    expect(runs).to_have_text(re.compile("[2-9]"))  # without any interaction
+    today = page.get_by_label("Results by day").get_by_role("link").last
+    expect(today).to_have_accessible_name(re.compile("[2-9] succeeded"))  # without any interaction
     # On a busy machine, a redraw can swallow a key press or a step back.
     node.request("PATCH", f"/api/v1/jobs/{job}", json={"schedule": "@yearly"})
     page.reload()
@@ -52,7 +52,7 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     expect(page.get_by_text("1 job", exact=True)).to_be_visible()
 
     page.goto(f"{console}/job?id={job}&job_tab=Repairs")  # a former name
-    expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
+    expect(page.get_by_role("radio", name="Troubleshoot")).to_be_checked()
 
 
 def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
@@ -120,8 +120,8 @@ def test_a_job_does_not_open_on_the_tab_of_another(node: Node, console: str, pag
         node.request("POST", "/api/v1/jobs", json=job(name, node.url, schedule="@yearly"))["id"]
         for name in ("tab-first", "tab-second")
     )
-    page.goto(f"{console}/job?id={first}&job_tab=Troubleshoot")
-    expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
+    page.goto(f"{console}/job?id={first}&job_tab=Runs&runs_view=Troubleshoot")
+    expect(page.get_by_role("radio", name="Troubleshoot")).to_be_checked()
     idle(page)
     page.get_by_role("button", name="Search Ctrl K").click()
     page.get_by_role("combobox", name="Search jobs, runs, pages and actions").fill("tab-second")

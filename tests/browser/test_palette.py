@@ -8,6 +8,7 @@ from playwright.sync_api import Page, expect
 from app.console.widgets.format import clock
 from tests.browser.test_console import accessibility_violations, fill, idle
 from tests.kit.cluster import Node
+from tests.kit.console import choose_in_menu
 
 pytestmark = pytest.mark.browser
 
@@ -45,7 +46,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     page.wait_for_url(f"**/execution?id={failed}")
 
     idle(page)
-    page.get_by_role("button", name="Run with changes").click()
+    choose_in_menu(page, "Run with changes")
     expect(page.get_by_text("the same request is sent again")).to_be_visible()
     idle(page)
     fill(page, "URL", f"{node.url}/echo?token=***")
@@ -53,10 +54,13 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     expect(run).to_be_visible()
     assert not accessibility_violations(page)
     run.click()
-    expect(page.get_by_role("link", name="Open original run")).to_be_visible()
     expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
     idle(page)
+    page.get_by_role("tab", name="Details").click()
     page.get_by_role("link", name="Open original run").click()
+    page.wait_for_url(f"**/execution?id={failed}")
+    idle(page)
+    page.get_by_role("tab", name="Details").click()
     expect(page.get_by_text("Later runs")).to_be_visible()
 
 

@@ -189,11 +189,11 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
             expect(page.get_by_label("YAML")).to_contain_text(url)
         user.click("button", "Save")
         page.wait_for_url("**id=job_*")
-        user.click("button", "Run")
-        steps = page.get_by_label("Steps of the run")
-        failed = steps.get_by_role("group", name=re.compile("^http-2, http, failed"))
+        user.click("button", "Run now")
+        user.click("button", re.compile("^Run$"))
+        expect(page.locator(".st-key-run_outcome")).to_contain_text("http-2: HTTP 404")
+        failed = page.locator(".st-key-workflow_step")
         expect(failed).to_contain_text("/echo?status=404")
-        expect(failed).to_contain_text("HTTP 404")
 
         user.click("link", "Edit step")
         expect(page.get_by_label("URL ∗", exact=True)).to_have_value(urls["http-2"])
@@ -201,8 +201,8 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
         expect(page.locator(".react-flow__node.selected strong")).to_have_text("http-2")
         user.type("URL ∗", working_url)
         user.click("button", "Save and resume")
-        expect(steps.get_by_role("group", name=re.compile("^http-3, http, suc"))).to_be_visible()
-        expect(steps.get_by_role("group", name=re.compile("^http, http, reused"))).to_be_visible()
+        expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
+        expect(page.locator(".st-key-run_steps")).to_contain_text(re.compile(r"http\s*reused"))
     assert len(get(node, "bins/a/-/captures")["captures"]) == 1
 
 

@@ -9,6 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import accessibility_violations, fill, idle
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import choose_in_menu
 
 pytestmark = pytest.mark.browser
 
@@ -67,7 +68,7 @@ def test_a_paused_job_shows_why_it_did_not_run(
 ) -> None:
     page.goto(f"{console}/job?id={each_second}")
     idle(page)
-    page.get_by_role("button", name="Pause").click()
+    choose_in_menu(page, "Pause")
     page.get_by_label("Note").fill("the disk is full")
     page.get_by_label("Note").press("Tab")
     idle(page)

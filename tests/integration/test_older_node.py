@@ -70,7 +70,7 @@ def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...],
     ("page", "params"),
     [
         ("jobs.jobs", {}),
-        ("jobs.job", {"id": "default/a", "job_tab": "Troubleshoot"}),
+        ("jobs.job", {"id": "default/a", "job_tab": "Runs", "runs_view": "Troubleshoot"}),
     ],
 )
 def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:

@@ -14,7 +14,6 @@ _people = bundled_component("chronos_people", "together", "meet")
 _PAGE_SUBJECTS: Final = {
     "job": "job",
     "editor": "job",
-    "workflow": "job",
     "execution": "run",
     "replay": "run",
     "again": "run",

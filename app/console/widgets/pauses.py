@@ -1,4 +1,4 @@
-"""Widgets for pausing a job: the banner for an active pause, and the Pause button."""
+"""Widgets for pausing a job: the banner for an active pause, and the dialog that starts one."""
 
 from __future__ import annotations
 
@@ -114,13 +114,12 @@ def pause_label(document: Mapping[str, str] | None, zone: str) -> str:
     return f"Pause for {PAUSE_DURATIONS[length]}" if length else f"Pause {OPEN_END}"
 
 
-def pause_button(console: Console, job: Mapping[str, Any]) -> None:
-    """Show the button that pauses a job for a chosen duration."""
-    with st.popover("Pause", icon=":material/pause:", key="job_pause"):
-        zone = console.zone_of(job)
-        document = length_and_note("job_pause", zone)
-        key = subject_key("job_pause_now", job["id"])
-        label = pause_label(document, zone)
-        is_clicked = st.button(label, type="primary", key=key, disabled=document is None)
-        if is_clicked and document is not None:
-            pause_jobs(console, {"scope": f"job:{job['id']}", **document})
+@st.dialog("Pause this job")
+def pause_dialog(console: Console, job: Mapping[str, Any]) -> None:
+    """Ask how long to pause a job, and pause it."""
+    zone = console.zone_of(job)
+    document = length_and_note("job_pause", zone)
+    label = pause_label(document, zone)
+    is_clicked = st.button(label, type="primary", key="job_pause_now", disabled=document is None)
+    if is_clicked and document is not None:
+        pause_jobs(console, {"scope": f"job:{job['id']}", **document})

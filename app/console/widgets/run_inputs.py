@@ -17,17 +17,6 @@ from engine.model.runs.masking import is_credential_name
 Json = dict[str, Any]
 
 
-def run_button_with_inputs(
-    job: Mapping[str, Any], label: str, icon: str, *, disabled: bool = False
-) -> Json | None:
-    """Show a run button. Once it is pressed, return the changed inputs; until then, None."""
-    if not declarations_in(job):
-        return {} if st.button(label, icon=icon, disabled=disabled) else None
-    with st.popover(label, icon=icon, disabled=disabled):
-        changed = changed_inputs(job, key=job["id"])
-        return changed if st.button("Run now", type="primary") else None
-
-
 def changed_inputs(job: Mapping[str, Any], *, key: str, earlier: Json | None = None) -> Json:
     """Show a field for each input of a job, and return the values that the user changed.
 

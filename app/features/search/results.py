@@ -268,7 +268,7 @@ class Search:
         state = "" if health is Health.HEALTHY else health.label
         detail = " · ".join(filter(None, (spec.namespace, spec.schedule, state)))
         kind: schemas.ResultKind = "workflow" if spec.is_workflow else "job"
-        return SearchResult(kind, spec.name, detail, kind, {"id": job.id}, value)
+        return SearchResult(kind, spec.name, detail, "job", {"id": job.id}, value)
 
     def _actions(self, table: JobTable, visible: Flags) -> Iterator[SearchResult]:
         """Yield actions for a query such as `run nightly`: a verb followed by a job name."""

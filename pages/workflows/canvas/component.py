@@ -35,7 +35,7 @@ def canvas(
         types: the step types that the user can add.
         take: called with the user's edits before the page reruns. Without it, the graph is
             read-only.
-        selected: the step that is selected when an editable graph opens.
+        selected: the step that is selected when the graph opens.
     """
     chosen = f"{key}_chosen"
 

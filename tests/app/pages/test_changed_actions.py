@@ -156,7 +156,7 @@ def test_a_dialog_acts_on_its_run_and_not_a_later_one(
 ) -> None:
     job = node.create_job(path)
     run = node.client.executions.read(node.finished_run(job))
-    at = node.pages.open_part("executions.execution", part, run["id"] if path == "done" else run)
+    at = node.pages.open_part("executions.run_actions", part, run["id"] if path == "done" else run)
     node.finished_run(job)
     for note in at.text_input:
         note.set_value("done by hand")
@@ -247,8 +247,8 @@ def test_an_edited_workflow_is_not_overwritten(node: PageNode, label: str) -> No
     run = workflows.trigger(workflow)["id"]
     leader.finish()
     node.wait_for_history()
-    press(node.pages.open("workflows.workflow", id=workflow, run=run, step="load"), "Edit step")
-    at = node.pages.open("workflows.workflow", **node.pages.went[-1][1])
+    press(node.pages.open("executions.execution", id=run, step="load"), "Edit step")
+    at = node.pages.open("jobs.job", **node.pages.went[-1][1])
     (url,) = (widget for widget in at.text_input if widget.value == URL)
     url.set_value(f"{URL}/mine").run()
     theirs = workflows.update(workflow, document | EDIT, if_match=1)
@@ -411,9 +411,7 @@ def test_cancel_does_not_reach_a_later_workflow_run(node: PageNode) -> None:
     workflows = node.client.workflows
     nodes = {"sign": {"type": "approval", "config": {"message": "Publish?"}}}
     workflow = workflows.create({"name": "waiting", "nodes": nodes})["id"]
-    at = node.pages.open(
-        "workflows.workflow", id=workflow, run=(shown := workflows.trigger(workflow)["id"])
-    )
+    at = node.pages.open("executions.execution", id=(shown := workflows.trigger(workflow)["id"]))
     workflows.cancel_run(workflow, shown)
     later = workflows.trigger(workflow)["id"]
     press(at, "Cancel now")

@@ -53,7 +53,7 @@ def test_resume_does_not_end_another_pause(module_pages: Pages) -> None:
 
 def test_a_job_that_was_created_again_is_not_paused(module_pages: Pages) -> None:
     jobs, first = module_pages.client.jobs, create(module_pages, "again")
-    at = module_pages.open("jobs.job", id="default/again")
+    at = module_pages.open_part("jobs.job_actions", "pause_dialog", jobs.read(first))
     jobs.delete(first)
     second = create(module_pages, "again")
     press(at, "Pause for 1 hour")

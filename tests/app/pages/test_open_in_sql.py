@@ -74,7 +74,7 @@ def click(at: AppTest, key: str, **point: Any) -> None:
 
 def test_statistics(node: PageNode) -> None:
     at, ((totals,), durations, rates, hours) = open_page(
-        node, "jobs.job", id=JOB, job_tab="Statistics"
+        node, "jobs.job", id=JOB, job_tab="Runs", runs_view="Statistics"
     )
     assert totals["runs"] == len(hours) == RUNS_IN_RANGE
     assert (

@@ -82,7 +82,7 @@ def test_page_renders(node: PageNode, name: str, params: dict[str, str]) -> None
         ("anomalies.anomalies", {"job": JOB}),
         ("anomalies.anomalies", {"finding": "fin_1"}),
         ("forecasts.forecasts", {"job": JOB}),
-        ("jobs.job", {"id": JOB, "job_tab": "Statistics"}),
+        ("jobs.job", {"id": JOB, "job_tab": "Runs", "runs_view": "Statistics"}),
     ],
 )
 def test_job_charts_use_the_chosen_time_zone(
@@ -120,7 +120,7 @@ def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> Non
 
 def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> None:
     assert " automatic runs, " not in texts(node.pages.open("jobs.job", id=JOB))
-    app = node.pages.open("jobs.job", id=JOB, job_tab="Statistics")
+    app = node.pages.open("jobs.job", id=JOB, job_tab="Runs", runs_view="Statistics")
     assert f"**{40 * 24}** automatic runs" in texts(app)
     assert app.get("plotly_chart")[2].proto.alt.startswith("Duration (median) by weekday and hour")
 

@@ -27,7 +27,7 @@ PASSWORD = "four plain words here"
 ALL = [
     *(page for module in MODULES for page in getattr(module, "PAGES", ())),
     *(("jobs.job", {"id": "$job", "job_tab": tab}) for tab in ("Definition", "Versions")),
-    ("workflows.workflow", {"id": "$workflow"}),
+    ("jobs.job", {"id": "$workflow"}),
     ("replay.replay", {"id": "$run"}),
     ("resources.resources", {"id": "semaphore/default/$resource:semaphore"}),
 ]
@@ -39,10 +39,11 @@ ALL += [
 ]
 PERMITTED = re.compile(
     r"(Last|Previous|This|Zoom|Open|All|Compare) .*|Apply range|Earlier|Later|Now|Include today"
-    r"|Clear|Clear selection|Refresh|Export|Back to list|Job|Replay|Run simulation|Create key"
-    r"|Permalink|New query|Run|Explain|Analyze|\*\*.*|:\w+-badge.*"
+    r"|Clear|Clear selection|Refresh|Export|Back to list|Replay|Run simulation|Create key"
+    r"|Permalink|New query|Run|Explain|Analyze"
+    r"|Show work by day|Explore the runs|\*\*.*|:\w+(-badge)?\[.*"
 )
-"""The buttons that work for a viewer. The last two patterns open a saved query and a run."""
+"""The buttons that work for a viewer. The last two patterns open a query, and a run or step."""
 
 
 @pytest.fixture(scope="module")
@@ -100,7 +101,8 @@ def actions(app: AppTest) -> set[str]:
     assert not app.exception
     tables = tables_of(app).values()
     in_tables = {action for table in tables for action in table.data["actions"]}
-    return {*buttons(app), *in_tables} - {*app.session_state["links"]}
+    parents = {button.label for button in app.button if button.key == "open_parent"}
+    return {*buttons(app), *in_tables} - {*app.session_state["links"], *parents}
 
 
 @pytest.mark.parametrize("index", range(len(ALL)), ids=[name for name, _ in ALL])

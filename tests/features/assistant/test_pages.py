@@ -109,7 +109,7 @@ def test_repair_is_planned_but_not_applied_automatically(
         door.begin(run["id"])
         door.finish(run["id"], outcome)
     assert door.history.wait_for(door.store.index, 60)
-    at = module_pages.open("jobs.job", id=job_id, job_tab="Troubleshoot")
+    at = module_pages.open("jobs.job", id=job_id, job_tab="Runs", runs_view="Troubleshoot")
     assert "would have saved 4 of 4" in markdown(at)
     assert "1 run has succeeded since then" in at.success[0].value
     press(at, "Preview fix")

@@ -74,7 +74,7 @@ def test_canvas_and_text_edits_by_two_users_are_merged(
     flow = node.request("POST", "/api/v1/workflows", json=FLOW)
     first, second = two
     for page in two:
-        page.goto(f"{console}/workflow?id={flow['id']}&workflow_tab=Editor")
+        page.goto(f"{console}/job?id={flow['id']}&job_tab=Definition&definition_view=Editor")
         expect(page.locator(".cm-content")).to_contain_text("load:")
     append_line(first, "# of the night")
     second.get_by_role("button", name="Add step").click()
@@ -88,7 +88,7 @@ def test_a_late_editor_message_does_not_blank_the_next_page(
     node: Node, console: str, page: Page
 ) -> None:
     flow = node.request("POST", "/api/v1/workflows", json=FLOW | {"name": "left"})
-    page.goto(f"{console}/workflow?id={flow['id']}&workflow_tab=Editor")
+    page.goto(f"{console}/job?id={flow['id']}&job_tab=Definition&definition_view=Editor")
     add_step = page.get_by_role("button", name="Add step").element_handle()
     idle(page)
     link = page.get_by_role("link", name="Reports")

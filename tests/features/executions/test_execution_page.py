@@ -120,7 +120,7 @@ def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> No
     node.wait_for_history()
     execution = node.client.executions.read(run)
     assert execution["replays"] == []
-    dialog = node.pages.open_part("executions.execution", "_confirm_again", execution)
+    dialog = node.pages.open_part("executions.run_actions", "_confirm_again", execution)
     node.finished_run({"id": execution["job_id"]})
     press(dialog, "Run")
     assert only_replay(node, run)["change"] is None

@@ -147,10 +147,11 @@ def test_successful_run_shows_its_warnings_and_numbers(node: PageNode) -> None:
         "cpu_us": 250_000,
         "peak_memory_bytes": 3 << 20,
     }
-    app = node.pages.open(RUN, id=logged_run(node, job, "done\n", **report))
+    run = logged_run(node, job, "done\n", **report)
+    app, details = (node.pages.open(RUN, id=run, run_tab=tab) for tab in ("Log", "Details"))
     assert "1 warning" in texts(app)
     assert app.warning[0].value == "12 rows had no customer"
-    tables = "\n".join(table.value.to_string() for table in app.table)
+    tables = "\n".join(table.value.to_string() for table in (*app.table, *details.table))
     assert all(text in tables for text in ("1,234,567", "orders", "250 ms", "3 MiB"))
     failed_run(node, job)
     runs = table_of(node.pages.open("executions.executions", executions_job=job["id"]), "runs")
@@ -162,7 +163,7 @@ def test_job_page_charts_the_metrics_of_its_recent_runs(node: PageNode) -> None:
     job = command(node, "charted")
     assert not node.pages.open("jobs.job", id=job["id"]).get("plotly_chart")
     logged_run(node, job, "done\n", metrics={"rows": 12.0})
-    assert "Metrics" in texts(node.pages.open("jobs.job", id=job["id"]))
+    assert "**rows**\n### 12" in texts(node.pages.open("jobs.job", id=job["id"]))
 
 
 def test_logs_of_a_job_are_searched_in_steps(node: PageNode) -> None:

@@ -31,8 +31,8 @@ WITHOUT_INPUT = ("list_batches", "list_groups", "list_jobs")
 PAGES = [
     ("jobs.jobs", {}),
     ("jobs.job", {"id": "$job"}),
-    ("jobs.job", {"id": "$job", "job_tab": "Statistics"}),
-    ("jobs.job", {"id": "$job", "job_tab": "Troubleshoot"}),
+    ("jobs.job", {"id": "$job", "job_tab": "Runs", "runs_view": "Statistics"}),
+    ("jobs.job", {"id": "$job", "job_tab": "Runs", "runs_view": "Troubleshoot"}),
     ("jobs.job", {"id": "$job", "job_tab": "Runs"}),
     ("jobs.editor", {}),
     ("jobs.editor", {"id": "$job"}),

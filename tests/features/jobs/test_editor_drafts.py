@@ -167,7 +167,7 @@ def test_duplicate_needs_its_own_secrets_and_leaves_the_original(node: PageNode)
     job = node.create_job("original", webhook=SECRET_WEBHOOK, enabled=True, timeout="7m")
     rule = {"name": "job.original", "jobs": ["default/original"], "channels": ["default/ops"]}
     node.client.rules.create(rule)
-    node.pages.open("jobs.job", id=job["id"]).menu_button(key="job_more").click("Duplicate").run()
+    press(node.pages.open("jobs.job", id=job["id"]), "Duplicate")
     app = node.pages.open("jobs.editor", **node.pages.went[-1][1])
     assert "webhook.url, webhook.headers.X-Api-Key, webhook.auth.token" in warnings(app)
     assert "Not saved: 3 errors" in texts(press(app, "Save"))
@@ -224,7 +224,7 @@ def test_dialog_refuses_a_job_that_was_edited_meanwhile(
     node: PageNode, dialog: str, button: str
 ) -> None:
     job = node.create_job(f"edited-{button}")
-    app = node.pages.open_part("jobs.job", dialog, job)
+    app = node.pages.open_part("jobs.job_actions", dialog, job)
     node.client.jobs.patch(job["id"], {"description": "changed"})
     assert press(app, button).error
     assert job["name"] in job_names(node)
@@ -340,7 +340,7 @@ def test_slow_write_is_awaited_and_not_reported_as_failed(
     def time_out(*_: object, **__: object) -> None:
         raise httpx.ReadTimeout("timed out")
 
-    app = node.pages.open_part("jobs.job", "_confirm_delete", node.create_job("slow"))
+    app = node.pages.open_part("jobs.job_actions", "_confirm_delete", node.create_job("slow"))
     monkeypatch.setattr(node.client.http, "send", time_out)
     assert "This may still complete" in warnings(press(app, "Delete"))
     assert not app.error

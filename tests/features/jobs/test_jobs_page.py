@@ -201,7 +201,7 @@ def test_run_now_needs_confirmation(node: PageNode) -> None:
     job = node.create_job("run-now")
     press(node.pages.open("jobs.job", id=job["id"]), "Run now")
     assert not node.door.store.view.open_executions()
-    press(node.pages.open_part("jobs.job", "_confirm_run", job), "Run")
+    press(node.pages.open_part("jobs.job_actions", "_confirm_run", job), "Run")
     assert [run.job_id for run in node.door.store.view.open_executions()] == [job["id"]]
 
 
@@ -232,10 +232,14 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
     job = node.create_job("why")["id"]
     formats = ["2026-11-25 14:30", "2026-11-25 14:30:00 UTC", "Wed 25 Nov 2026, 14:30", AT]
     for params in ({}, *({"why_at": written} for written in formats)):
-        assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", **params))
+        assert_rendered(
+            node.pages.open("jobs.job", id=job, job_tab="Runs", runs_view="Troubleshoot", **params)
+        )
     fires = node.client.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
     with node.overriding("GET", f"jobs/{job}/next", answer(fires)):
-        app = node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", why_at="after lunch")
+        app = node.pages.open(
+            "jobs.job", id=job, job_tab="Runs", runs_view="Troubleshoot", why_at="after lunch"
+        )
     assert "is not a time" in texts(app)
     assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
     times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
@@ -274,16 +278,16 @@ def test_overview_shows_the_target_the_last_error_and_who_is_alerted(node: PageN
     run = node.finished_run(job, response='{"message": "disk full"}')
     app = node.pages.open("jobs.job", id=job["id"])
     assert_rendered(app)
-    for expected in (job["webhook"]["url"], "disk full", "No alerts are sent", "02:30:00"):
+    for expected in (job["webhook"]["url"], "disk full", "No alerts are sent", "02:30 on "):
         assert expected in texts(app)
-    press(app, "Open the failed run")
+    press(app, "Open the run")
     assert node.pages.went[-1] == ("execution", {"id": run})
 
     node.finished_run(job, AttemptOutcome.SUCCESS)
     for namespace in ("summary", "unrelated"):
         node.client.channels.create({"name": "ops", "namespace": namespace, "address": "http://a"})
     shown = unescaped_texts(node.pages.open("jobs.job", id=job["id"]))
-    assert "a later run succeeded" in shown
+    assert "A later run succeeded" in shown
     assert "summary/ops" in shown
     assert "unrelated/ops" not in shown
 
@@ -307,7 +311,10 @@ def test_definition_leaves_out_default_values(node: PageNode, target: dict[str, 
 
 def test_former_tab_name_opens_the_tab_that_replaced_it(node: PageNode) -> None:
     node.pages.open("jobs.job", id="job_1", job_tab="Why", why_at=AT)
-    assert node.pages.went[-1] == ("job", {"id": "job_1", "job_tab": "Troubleshoot", "why_at": AT})
+    assert node.pages.went[-1] == (
+        "job",
+        {"id": "job_1", "job_tab": "Runs", "runs_view": "Troubleshoot", "why_at": AT},
+    )
 
 
 def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:

@@ -183,7 +183,7 @@ def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     assert rows.links("Needs attention") == [
         ("cluster", {}),
         *[("execution", {"id": run})] * 2,
-        ("workflow", {"id": flow["id"], "run": waiting}),
+        ("execution", {"id": waiting}),
         ("anomalies", {"finding": "fin_1"}),
     ]
     assert node.client.list_notices(namespace="other") == {"notices": [], "total": {}}

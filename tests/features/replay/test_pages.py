@@ -303,7 +303,7 @@ def test_user_text_is_not_rendered_as_markdown(pages: Pages) -> None:
 
 def test_the_replay_and_run_pages_link_to_each_other(pages: Pages, run: str) -> None:
     press(pages.open(PAGE, id=run), "Open run")
-    pages.open("executions.execution", id=run).button(key="open_replay").click().run()
+    press(pages.open("executions.execution", id=run), "Replay")
     assert pages.went == [("execution", {"id": run}), ("replay", {"id": run})]
 
 

@@ -50,7 +50,7 @@ def test_a_period_is_marked_as_wrong_and_repaired_by_its_date(node):
     assert (outstanding["Date"], outstanding["Outcome"]) == ([str(DAY)], ["out of date"])
     runs = table_of(node.pages.open("jobs.job", id=job["id"], job_tab="Runs"), "runs")
     assert sorted(runs["Status"]) == ["marked as wrong", "success"]
-    page = node.pages.open("executions.execution", id=run)
+    page = node.pages.open("executions.execution", id=run, run_tab="Details")
     assert "no rows" in page.warning[0].value
     assert "Start repair" in buttons(press(page, "Repair"))
 
@@ -90,4 +90,4 @@ def test_a_follower_is_described_by_its_upstream(node):
     job = node.create_job("load", schedule=None, dependencies=["extract"])
     shown = unescaped_texts(node.pages.open("jobs.job", id=job["id"]))
     assert "after extract" in shown
-    assert "covers the previous day" in shown
+    assert "for the previous day" in shown

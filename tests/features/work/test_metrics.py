@@ -2,7 +2,7 @@
 
 import re
 
-from pages.jobs.metric_charts import current_values_chart
+from pages.jobs.metric_charts import Series, current_values_chart
 from tests.kit.cluster import ROOT
 
 
@@ -23,7 +23,7 @@ async def load_twice(pipeline, **fields):
 
 async def test_a_period_has_the_value_of_its_latest_success(pipeline):
     job, metric = await load_twice(pipeline, covers="previous-day")
-    chart, _ = current_values_chart(job, metric, "UTC")
+    chart, _ = current_values_chart(job, Series("rows", metric["latest"]), "UTC")
     assert chart.labels == ("2027-03-10", "2027-03-11", "2027-03-12")
     assert (chart.series["rows"], metric["count"], metric["p50"]) == ((7, 7, 0), 3, 7)
     await pipeline.call(f"jobs/{job['id']}/trigger", {})
@@ -34,7 +34,7 @@ async def test_a_period_has_the_value_of_its_latest_success(pipeline):
 
 async def test_other_jobs_list_every_run_and_chart_the_current_values(pipeline):
     job, metric = await load_twice(pipeline)
-    chart, _ = current_values_chart(job, metric, "UTC")
+    chart, _ = current_values_chart(job, Series("rows", metric["latest"]), "UTC")
     assert [label[8:16] for label in chart.labels] == ["11 02:00", "12 02:00", "13 02:00"]
     assert (chart.series["rows"], metric["count"]) == ((7, 7, 0), 5)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime
 from typing import Any
 
@@ -9,16 +10,16 @@ import pytest
 
 from app.console.widgets.schema_form import REQUIRED_MARK
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
+from pages.jobs.definition import EDITOR_PARAMS
 from pages.workflows.editor import TYPES
-from pages.workflows.grid import grid_data
 from pages.workflows.timeline import step_bars
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
-from tests.kit.page_node import buttons, field, press, unescaped_texts
+from tests.kit.page_node import assert_rendered, buttons, field, press, unescaped_texts
 from tests.kit.served import ServedNode
 from tests.kit.tables import table_of, tables_of
 
-PAGE = "workflows.workflow"
+PAGE, JOB, RUN = "workflows.workflow", "jobs.job", "executions.execution"
 SOURCE = """\
 kind: workflow
 name: NAME  # of the warehouse
@@ -49,6 +50,16 @@ def start(pages: Pages, leader: FakeLeader, workflow: str) -> str:
     return run
 
 
+def day_rows(at: Any) -> Any:
+    """Return the rows of the grid of days."""
+    (grid,) = (part.proto for part in at.get("bidi_component") if "-days_" in part.proto.id)
+    return json.loads(grid.json)["rows"]
+
+
+def run_dialog(pages: Pages, workflow: str) -> Any:
+    return pages.open_part("jobs.job_actions", "_confirm_run", pages.client.jobs.read(workflow))
+
+
 def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
     at = pages.open(PAGE)
     assert "No workflows yet" in unescaped_texts(at)
@@ -63,7 +74,7 @@ def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
 @pytest.mark.slow
 def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     workflow = create(module_pages, "saved")
-    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
+    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS)
     assert not at.exception
     assert written(at) == workflow["source"]
     edited = workflow["source"].replace("slow", "quick")
@@ -90,7 +101,7 @@ def test_name_and_schedule_are_fields_and_a_taken_name_is_reported(module_pages:
 
 def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
     client, workflow = module_pages.client, create(module_pages, "contested")
-    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
+    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS)
     write(at, workflow["source"].replace("slow", "quick"))
     client.workflows.patch(workflow["id"], {"description": "newer"})
     assert not press(at, "Save").exception
@@ -102,10 +113,8 @@ def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
 def test_the_graph_shows_a_step_and_an_earlier_version_is_restored(module_pages: Pages) -> None:
     client, workflow = module_pages.client, create(module_pages, "versions")["id"]
     client.workflows.patch(workflow, {"nodes": {"load": {"config": {"url": "http://h/new"}}}})
-    assert (
-        "http://h/new" in module_pages.open(PAGE, id=workflow, workflow_tab="Graph").code[0].value
-    )
-    at = module_pages.open(PAGE, id=workflow, workflow_tab="Versions")
+    assert "http://h/new" in module_pages.open(JOB, id=workflow, job_tab="Definition").code[0].value
+    at = module_pages.open(JOB, id=workflow, job_tab="Versions")
     removed, added = (line for line in at.code[0].value.splitlines()[2:] if line[0] in "+-")
     assert "http://h/load" in removed
     assert "http://h/new" in added
@@ -122,7 +131,7 @@ def test_steps_that_cannot_run_are_reported_before_and_after_saving(module_pages
     write(at, f"name: commands\nnodes: {{a: {step}, b: {step}, c: {{type: join}}}}")
     assert "The steps a, b cannot run yet" in at.warning[0].value
     press(at, "Save")
-    at = module_pages.open(PAGE, id="default/commands")
+    at = module_pages.open(JOB, id="default/commands")
     assert "The steps a, b cannot run yet" in at.warning[0].value
     assert at.code[0].value == "CHRONOS_DISPATCHER__COMMANDS__MODES=host"
 
@@ -131,10 +140,10 @@ def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
     nodes = {"wait": {"type": "delay", "config": {"duration": "4h10m"}}}
     document = {"name": "late", "schedule": "0 2 * * *", "nodes": nodes}
     workflow = module_pages.client.workflows.create(document)
-    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor", by="06:00")
+    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS, by="06:00")
     assert "10m late" in unescaped_texts(at)
     module_pages.client.pauses.jobs({"scope": "job:default/late"})
-    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor", by="06:00")
+    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS, by="06:00")
     assert any("paused by" in warning.value for warning in at.warning)
 
 
@@ -154,7 +163,7 @@ def _labelled(elements: Any, label: str) -> Any:
 @pytest.mark.usefixtures("chosen")
 def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> None:
     workflow = create(module_pages, "form")
-    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
+    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS)
     assert not at.exception
     _labelled(at.selectbox, "Method").set_value("POST").run()
     _labelled(at.text_input, "Timeout").set_value("1h").run()
@@ -188,7 +197,7 @@ def test_a_waiting_step_is_shown_first_and_approved(
 ) -> None:
     workflow = create(module_pages, "approved")["id"]
     run = start(module_pages, leader, workflow)
-    at = module_pages.open(PAGE, id=workflow, run=run)
+    at = module_pages.open(RUN, id=run)
     assert not at.exception
     assert "Publish?" in unescaped_texts(at)
     press(at, "Approve")
@@ -205,7 +214,7 @@ def test_a_decision_does_not_reach_the_next_approval_step(
     document = {"name": label.lower(), "nodes": {"a": step, "b": step}, "edges": ["a -> b"]}
     workflow = calls.create(document)["id"]
     run = start(module_pages, leader, workflow)
-    at = module_pages.open(PAGE, id=workflow, run=run)
+    at = module_pages.open(RUN, id=run)
     calls.approve_step(workflow, run, "a", {"note": "by a colleague"})
     leader.finish()
     assert label not in [button.label for button in press(at, label).button]
@@ -223,7 +232,7 @@ def test_marking_a_step_does_not_restart_a_run_that_was_cancelled_meanwhile(
     workflow = create(module_pages, f"ended-{len(label)}")["id"]
     run = calls.trigger(workflow)["id"]
     leader.advance()
-    at = module_pages.open(PAGE, id=workflow, run=run, step="load")
+    at = module_pages.open(RUN, id=run, step="load")
     field(at, "Note for the audit log").set_value("no data")
     calls.cancel_run(workflow, run)
     press(at, label)
@@ -231,33 +240,18 @@ def test_marking_a_step_does_not_restart_a_run_that_was_cancelled_meanwhile(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("label", ["Run", "Delete now"])
-def test_a_click_does_not_reach_a_workflow_that_was_created_again(
-    module_pages: Pages, label: str
-) -> None:
-    calls, name = module_pages.client.workflows, f"again-{len(label)}"
-    first = create(module_pages, name)["id"]
-    at = module_pages.open(PAGE, id=f"default/{name}")
-    calls.delete(first)
-    second = create(module_pages, name)["id"]
-    assert press(at, label).toast
-    assert not calls.read(second)["last_run"]
-    assert not module_pages.went
-
-
-@pytest.mark.slow
-def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
+def test_a_failed_run_is_resumed_once_and_the_grid_shows_the_later_run(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
     client, stored = module_pages.client, create(module_pages, "resumed", inputs={"day": "today"})
     workflow = stored["id"]
-    assert "No runs yet" in unescaped_texts(module_pages.open(PAGE, id=workflow))
+    assert "has not run yet" in unescaped_texts(module_pages.open(JOB, id=workflow))
     leader.broken.add("resumed.load")
     run = start(module_pages, leader, workflow)
-    assert "Step **load** failed" in unescaped_texts(module_pages.open(PAGE, id=workflow))
-    at = module_pages.open(PAGE, id=workflow, run=run)
-    assert "Open the step's run" in buttons(at), "the failed step is selected"
-    assert not module_pages.open(PAGE, id=workflow, run=run, run_tab="Timeline").exception
+    assert "failed in load." in unescaped_texts(module_pages.open(JOB, id=workflow))
+    at = module_pages.open(RUN, id=run)
+    assert "Edit step" in buttons(at), "the failed step is selected"
+    assert not module_pages.open(RUN, id=run, run_tab="Timeline").exception
     (bar,) = step_bars(client.workflows.read_run(workflow, run), datetime(2030, 1, 1, tzinfo=UTC))
     assert (bar["step"], bar["status"], bar["start"]) == ("load", "failed", 0)
     client.workflows.patch(workflow, {"nodes": {"load": {"config": {"url": "http://h/fixed"}}}})
@@ -269,28 +263,79 @@ def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     assert not client.workflows.read_run(workflow, run).get("resumed_as")
     press(at, "Resume now")
     leader.finish()
-    at = module_pages.open(PAGE, id=workflow, run=run)
+    at = module_pages.open(RUN, id=run)
     assert "This run was resumed" in unescaped_texts(at)
     assert "Resume now" not in buttons(at)
 
     failed = client.workflows.read_run(workflow, run)
     (resume,) = failed["resumed_as"]
     assert client.workflows.read_run(workflow, resume["id"])["inputs"] == {"day": "monday"}
-    assert module_pages.went == [("workflow", {"id": workflow, "run": resume["id"]})]
-    runs = client.workflows.list_runs(workflow, steps=True).first()["runs"]
-    load, sign = (row["cells"] for row in grid_data(stored, runs, "UTC")["rows"])
-    assert [cell["status"] for cell in load + sign] == ["failed", "success", "skipped", "waiting"]
-    assert load[0]["params"] == {"id": failed["node_states"]["load"]["execution_id"]}
-    assert sign[1]["params"] == {"id": workflow, "run": resume["id"], "step": "sign"}
+    assert module_pages.went == [("execution", {"id": resume["id"]})]
+    _, load, sign = (row["cells"] for row in day_rows(module_pages.open(JOB, id=workflow)))
+    assert [cell["state"] for cell in load + sign if cell] == ["repaired", "waiting"]
+    assert [cell["params"] for cell in sign if cell] == [{"id": resume["id"], "step": "sign"}]
+
+
+@pytest.mark.parametrize(
+    ("former", "page", "params"),
+    [
+        ({"workflow_tab": "Runs"}, "job", {}),
+        ({"workflow_tab": "Graph"}, "job", {"job_tab": "Definition"}),
+        ({"workflow_tab": "Editor", "step": "a"}, "job", {**EDITOR_PARAMS, "step": "a"}),
+        ({"run": "exe_1", "step": "a"}, "execution", {"id": "exe_1", "step": "a"}),
+    ],
+)
+def test_a_former_url_leads_to_its_replacement(
+    module_pages: Pages, former: dict[str, str], page: str, params: dict[str, str]
+) -> None:
+    module_pages.open(PAGE, id="job_1", **former)
+    assert module_pages.went == [(page, {"id": "job_1", **params})]
+
+
+@pytest.mark.slow
+def test_the_job_and_the_run_of_a_step_open_the_workflow_with_that_step_selected(
+    module_pages: Pages, leader: FakeLeader
+) -> None:
+    workflow = create(module_pages, "selected")["id"]
+    run = start(module_pages, leader, workflow)
+    at = module_pages.open(JOB, id=f"{workflow}.load")
+    assert "## selected" in unescaped_texts(at)
+    assert [row["name"] for row in day_rows(at) if row.get("is_selected")] == ["load"]
+    at = module_pages.open(JOB, id=f"{workflow}.load", job_tab="Runs")
+    states = module_pages.client.workflows.read_run(workflow, run)["node_states"]
+    assert table_of(at, "runs").ids == [states["load"]["execution_id"]]
+
+    at = module_pages.open(RUN, id=states["load"]["execution_id"])
+    assert at.code[0].value == "http://h/load"
+    assert "Approve" not in buttons(at)
+    assert "Approve" in buttons(at.button(key="select_step_sign").click().run())
+    assert not module_pages.went
+    for tab in ("Details", "Graph"):
+        assert_rendered(module_pages.open(RUN, id=run, step="load", run_tab=tab))
+
+
+@pytest.mark.slow
+def test_the_runs_of_a_deleted_workflow_can_be_read(
+    module_pages: Pages, leader: FakeLeader
+) -> None:
+    calls, workflow = module_pages.client.workflows, create(module_pages, "deleted")["id"]
+    leader.broken.add("deleted.load")
+    run = start(module_pages, leader, workflow)
+    step_run = calls.read_run(workflow, run)["node_states"]["load"]["execution_id"]
+    job = module_pages.client.jobs.read(workflow)
+    press(module_pages.open_part("jobs.job_actions", "_confirm_delete", job), "Delete")
+    assert "Restore" in buttons(module_pages.open(JOB, id=f"{workflow}.load"))
+    for identity in (run, step_run):
+        assert_rendered(module_pages.open(RUN, id=identity))
 
 
 def test_a_run_is_started_with_the_entered_inputs(module_pages: Pages) -> None:
     workflow = create(module_pages, "inputs", inputs={"day": "today", "most": 3})["id"]
-    at = module_pages.open(PAGE, id=workflow)
+    at = run_dialog(module_pages, workflow)
     _labelled(at.text_input, "most").set_value("5")
-    press(at, "Run now")
+    press(at, "Run")
     ((_, params),) = module_pages.went
-    run = module_pages.client.workflows.read_run(workflow, params["run"])
+    run = module_pages.client.workflows.read_run(workflow, params["id"])
     assert run["inputs"] == {"day": "today", "most": 5}
 
 
@@ -315,7 +360,7 @@ def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: Fa
         client.request("PUT", f"/api/v1/workers/{name}", document=worker)
     step = {"type": "script", "every_worker": True, "config": {"run": "true", "labels": labels}}
     workflow = client.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
-    at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
+    at = module_pages.open(RUN, id=start(module_pages, leader, workflow))
     assert [table["Worker"] for table in tables_of(at).values()] == [["a", "b"]]
 
 
@@ -326,10 +371,10 @@ def test_a_failed_step_is_corrected_and_its_run_resumed_from_the_editor(
     client, stored = module_pages.client, create(module_pages, "corrected")
     leader.broken.add("corrected.load")
     run = start(module_pages, leader, stored["id"])
-    at = module_pages.open(PAGE, id=stored["id"], run=run)
+    at = module_pages.open(RUN, id=run)
     assert "current version of the workflow, **version 1**" in unescaped_texts(at)
     press(at, "Edit step")
-    at = module_pages.open(PAGE, **module_pages.went[-1][1])
+    at = module_pages.open(JOB, **module_pages.went[-1][1])
     assert "no recent successful run" in unescaped_texts(at)
     assert "Back to the run" in buttons(at)
     _labelled(at.text_input, "URL").set_value("nowhere").run()
@@ -340,7 +385,7 @@ def test_a_failed_step_is_corrected_and_its_run_resumed_from_the_editor(
     press(at, "Save and resume")
     (resumed,) = client.workflows.read_run(stored["id"], run)["resumed_as"]
     assert client.workflows.read_run(stored["id"], resumed["id"])["workflow_version"] == 2
-    assert module_pages.went[-1] == ("workflow", {"id": stored["id"], "run": resumed["id"]})
+    assert module_pages.went[-1] == ("execution", {"id": resumed["id"]})
 
 
 @pytest.mark.slow
@@ -350,8 +395,8 @@ def test_a_step_that_is_opened_before_its_run_ends_can_resume_the_run(
     client, stored = module_pages.client, create(module_pages, "early", edges=[])
     leader.broken.add("early.load")
     run = start(module_pages, leader, stored["id"])  # still waits for the approval
-    press(module_pages.open(PAGE, id=stored["id"], run=run, step="load"), "Edit step")
-    at = module_pages.open(PAGE, **module_pages.went[-1][1])
+    press(module_pages.open(RUN, id=run, step="load"), "Edit step")
+    at = module_pages.open(JOB, **module_pages.went[-1][1])
     _labelled(at.text_input, "URL").set_value("http://h/fixed").run()
     assert "has not ended" in unescaped_texts(press(at, "Save and resume"))
 
@@ -367,12 +412,12 @@ def test_a_step_that_is_opened_before_its_run_ends_can_resume_the_run(
 def test_a_failed_step_is_skipped_with_a_note(module_pages: Pages, leader: FakeLeader) -> None:
     workflow = create(module_pages, "skipping")["id"]
     leader.broken.add("skipping.load")
-    at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
+    at = module_pages.open(RUN, id=start(module_pages, leader, workflow))
     assert "Enter a note" in unescaped_texts(press(at, "Skip step"))
     field(at, "Note for the audit log").set_value("no data")
     press(at, "Skip step")
     leader.finish()
-    at = module_pages.open(PAGE, **module_pages.went[-1][1])
+    at = module_pages.open(RUN, **module_pages.went[-1][1])
     assert at.info[0].value == "Skipped: no data"
 
 
@@ -380,12 +425,12 @@ def test_declared_inputs_get_fields_of_their_type(module_pages: Pages) -> None:
     kinds = {"n": "integer", "v": "string", "day": "date", "dry": "boolean"}
     inputs = [{"name": name, "type": kind, "default": None} for name, kind in kinds.items()]
     workflow = create(module_pages, "typed", inputs=inputs)["id"]
-    at = module_pages.open(PAGE, id=workflow)
+    at = run_dialog(module_pages, workflow)
     _labelled(at.text_input, "n").set_value("5")
     _labelled(at.text_input, "v").set_value("3.10")
     _labelled(at.text_input, "day").set_value("2027-01-31")
     _labelled(at.selectbox, "dry").set_value(False)
-    press(at, "Run now")
+    press(at, "Run")
     ((_, params),) = module_pages.went
-    run = module_pages.client.workflows.read_run(workflow, params["run"])
+    run = module_pages.client.workflows.read_run(workflow, params["id"])
     assert run["inputs"] == {"n": "5", "v": "3.10", "day": "2027-01-31", "dry": False}

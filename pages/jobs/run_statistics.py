@@ -1,4 +1,4 @@
-"""The job page's Statistics tab."""
+"""The statistics of a job's runs in a time range."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from app.console.widgets.run_filter import RunFilter, open_in_sql
 from app.console.widgets.time_range import ALL_TIME, time_range_control
 from app.console.widgets.view_chart import ChartSpec, view_chart
 from engine.model.run_view import RunView
-from pages.jobs.metric_charts import metric_charts
+from pages.jobs.metric_charts import draw_series, read_series
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -37,7 +37,7 @@ VIEWS: Final[dict[str, dict[str, Any]]] = {
 }
 
 
-def statistics_tab(console: Console, job: types.Job) -> None:
+def run_statistics(console: Console, job: types.Job) -> None:
     """Show statistics of a job's runs in a time range: totals, durations, hours and failures."""
     with st.container(horizontal=True, vertical_alignment="center"):
         summary = st.container(width="stretch")
@@ -46,7 +46,7 @@ def statistics_tab(console: Console, job: types.Job) -> None:
     if not stats["runs"]:
         summary.caption("No scheduled run has ended in this time range.")
         if job.get("covers"):  # its periods may all have been run by a repair
-            metric_charts(console, job, period)
+            draw_series(console, job, read_series(console, job["id"], period))
         return
     runs = RunFilter(period, job=job["id"], where=COUNTED)
     with summary.container(horizontal=True, vertical_alignment="center"):
@@ -57,7 +57,7 @@ def statistics_tab(console: Console, job: types.Job) -> None:
         with st.container(border=True, key=f"card_{key}", gap="xsmall"):
             view_chart(console, ChartSpec(RunView(jobs=[job["id"]], **fields), period), key=key)
     if stats.get("metrics"):
-        metric_charts(console, job, period)
+        draw_series(console, job, read_series(console, job["id"], period))
 
 
 def _summary(stats: types.JobStatistics) -> str:

@@ -1,16 +1,13 @@
-// A table of a workflow's steps by its runs. Each status has a symbol as well as a colour.
+// A table of a job's steps by days. Each state that needs attention has a symbol as well as a colour.
 const SYMBOLS = {
-  success: "M4 8.5l3 3 5-6.5",
-  failed: "M4.5 4.5l7 7M11.5 4.5l-7 7",
-  running: "M5.5 4v8l6.5-4z",
-  waiting: "M6 4v8M10 4v8",
-  reused: "M4 6h8M4 10h8",
-  skipped: "M4 4.5L7.5 8 4 11.5M8.5 4.5L12 8l-3.5 3.5",
-  cancelled: "M5 5h6v6H5z",
-  unknown: "M5.8 6a2.2 2.2 0 1 1 3.2 2c-.7.4-1 .8-1 1.5M8 12.2v.1",
-  pending: "M4 8h.1M8 8h.1M12 8h.1",
+  failed: "M5 5l6 6M11 5l-6 6",
+  missed: "M8 4v5M8 12v.1",
+  out_of_date: "M8 4v4.5l3 1.5",
+  open: "M6 4.5v7l5.5-3.5z",
+  waiting: "M6 4.5v7M10 4.5v7",
+  skipped: "M5 8h6",
+  queued: "M4 8h.1M8 8h.1M12 8h.1",
 }
-const RUNS_PER_TIME = 4
 const MOVES = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0] }
 const views = new WeakMap()
 
@@ -20,59 +17,41 @@ function element(name, properties, ...children) {
   return made
 }
 
-function square(status, colors) {
-  const made = element("span", { className: `square ${status}` })
-  made.style.setProperty("--color", colors[status])
-  const path = SYMBOLS[status] ?? SYMBOLS.pending
-  made.innerHTML = `<svg viewBox="0 0 16 16" aria-hidden="true"><path d="${path}"/></svg>`
+function link(cell, properties, ...children) {
+  const href = `${cell.page}?${new URLSearchParams(cell.params)}`
+  return element("a", { href, tabIndex: -1, cell, ...properties }, ...children)
+}
+
+function square(cell) {
+  if (!cell) return element("span", { className: "square" })
+  const made = link(cell, { className: `square ${cell.state}`, title: cell.label, ariaLabel: cell.label })
+  const path = SYMBOLS[cell.state]
+  if (path) made.innerHTML = `<svg viewBox="0 0 16 16" aria-hidden="true"><path d="${path}"/></svg>`
   return made
 }
 
-function link(cell, ...children) {
-  const href = `${cell.page}?${new URLSearchParams(cell.params)}`
-  const properties = { href, title: cell.label, ariaLabel: cell.label, tabIndex: -1, cell }
-  return element("a", properties, ...children)
+function dayHeader(day, column) {
+  const date = new Date(day)
+  const [weekday, , month] = date.toUTCString().split(" ")
+  const hasMonth = date.getUTCDate() === 1 || column === 0
+  const properties = { scope: "col", title: `${weekday} ${day}`, ariaLabel: day }
+  return element("th", properties, element("b", {}, hasMonth ? month : ""), date.getUTCDate())
 }
 
-function runHeader(run, colors) {
-  const bar = element("span", { className: "bar" })
-  bar.style.setProperty("--color", colors[run.status])
-  bar.style.setProperty("--height", run.height)
-  return element("th", { scope: "col" }, link(run, bar, square(run.status, colors)))
+function row({ name, link: target, is_selected: isSelected, cells }) {
+  const title = target ? link(target, { ariaCurrent: isSelected ? "true" : null }, name) : name
+  return element(
+    "tr",
+    { className: isSelected ? "selected" : "" },
+    name ? element("th", { scope: "row", title: name }, title) : "",
+    ...cells.map((cell) => element("td", {}, square(cell))),
+  )
 }
 
-function table({ columns, rows, colors }) {
-  const times = columns.map((run, index) =>
-    element("td", {}, index % RUNS_PER_TIME ? "" : element("span", {}, run.time)),
-  )
-  const head = element(
-    "thead",
-    {},
-    element("tr", { className: "times", ariaHidden: "true" }, element("td", {}), ...times),
-    element(
-      "tr",
-      {},
-      element("th", { scope: "col" }, "Whole run"),
-      ...columns.map((run) => runHeader(run, colors)),
-    ),
-  )
-  const steps = rows.map(({ name, cells }) =>
-    element(
-      "tr",
-      {},
-      element("th", { scope: "row", title: name }, name),
-      ...cells.map((cell) => element("td", {}, cell ? link(cell, square(cell.status, colors)) : "")),
-    ),
-  )
-  return element("table", { ariaLabel: "Steps by runs" }, head, element("tbody", {}, ...steps))
-}
-
-function legend({ columns, rows, colors }) {
-  const cells = [...columns, ...rows.flatMap((row) => row.cells)]
-  const used = new Set(cells.map((cell) => cell?.status))
-  return Object.keys(SYMBOLS)
-    .filter((status) => used.has(status))
-    .map((status) => element("li", {}, square(status, colors), status))
+function table({ days, rows }) {
+  const corner = rows[0].name ? element("td", { className: "names" }) : ""
+  const head = element("thead", {}, element("tr", {}, corner, ...days.map(dayHeader)))
+  return element("table", { ariaLabel: "Results by day" }, head, element("tbody", {}, ...rows.map(row)))
 }
 
 const positionOf = (anchor) => [anchor.closest("tr").rowIndex, anchor.parentElement.cellIndex]
@@ -111,9 +90,9 @@ function draw(root, frame, data) {
   const focused = root.activeElement?.cell && positionOf(root.activeElement)
   const fromEnd = frame.scrollWidth - frame.clientWidth - frame.scrollLeft
   frame.replaceChildren(table(data))
-  root.querySelector(".legend").replaceChildren(...legend(data))
   frame.scrollLeft = frame.scrollWidth - frame.clientWidth - fromEnd
-  setTabStop(frame, frame.querySelector("thead th:last-child a"))
+  const latest = [...frame.querySelectorAll("tbody tr:first-child a")].at(-1) ?? frame.querySelector("a")
+  if (latest) setTabStop(frame, latest)
   if (focused) cellAt(frame, focused)?.querySelector("a")?.focus({ preventScroll: true })
 }
 
