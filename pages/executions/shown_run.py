@@ -49,7 +49,8 @@ class ShownRun:
             return [_stage_of(self.execution)]
         run, step_run = self.steps.run, self.steps.step_run
         steps = [(state["status"], state.get("items")) for state in run["node_states"].values()]
-        return [run["status"], run.get("cleaning_up"), steps, step_run and _stage_of(step_run)]
+        statuses = self.execution["status"], run["status"]  # it can end between the two reads
+        return [statuses, run.get("cleaning_up"), steps, step_run and _stage_of(step_run)]
 
 
 def read_shown_run(console: Console, identity: str) -> ShownRun:
