@@ -15,7 +15,7 @@ from app.cli.session import connected
 from app.client.code_words import code_change_lines
 from app.client.errors import ApiError
 from app.features.resources.cli import Kind, Ref
-from app.features.resources.stored import JOB, versioned_plural_of
+from app.features.resources.stored import JOB, WORKFLOW, versioned_plural_of
 
 
 @list_command(name="version")
@@ -33,7 +33,7 @@ def history(
     """
     plural = versioned_plural_of(kind)
     page = listing.client.request("GET", f"{_versions_root(plural, ref)}/versions")
-    columns = ["version", "created_at", "created_by", "comment", *["fields"] * (plural not in JOB)]
+    columns = ["version", "created_at", "created_by", "comment", *["fields"] * (plural not in (*JOB, *WORKFLOW))]
 
     def code_changes(before: int, after: int) -> Iterable[str]:
         path = f"{_versions_root(plural, ref)}/code/changes"
@@ -57,7 +57,8 @@ def history(
 
 def _versions_root(plural: str, ref: str) -> str:
     """Return the API path below which a job or resource has its versions and rollback routes."""
-    return f"/api/v1/jobs/{job_ref(ref)}" if plural in JOB else f"/api/v1/{plural}/{ref}/-"
+    is_job = plural in JOB or plural in WORKFLOW
+    return f"/api/v1/jobs/{job_ref(ref)}" if is_job else f"/api/v1/{plural}/{ref}/-"
 
 
 def _patches(

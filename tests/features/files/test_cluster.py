@@ -398,7 +398,7 @@ def test_a_pandas_project_and_a_notebook_run_on_empty_workers_and_after_a_restor
 
         project.write({"orders.csv": "amount\n0\n"})
         project.apply()
-        project.ctl("rollback", "job", "sales", 2)
+        project.ctl("rollback", "workflow", "sales", 2)
         project.node.kill()
         project.node = nodes.leader()
         project.apply({"kind": "backup", "name": "all", "place": str(tmp_path / "backups" / "all")})
