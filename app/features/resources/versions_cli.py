@@ -33,7 +33,9 @@ def history(
     """
     plural = versioned_plural_of(kind)
     page = listing.client.request("GET", f"{_versions_root(plural, ref)}/versions")
-    columns = ["version", "created_at", "created_by", "comment", *["fields"] * (plural not in (*JOB, *WORKFLOW))]
+    columns = ["version", "created_at", "created_by", "comment"]
+    if plural not in (*JOB, *WORKFLOW):
+        columns.append("fields")
 
     def code_changes(before: int, after: int) -> Iterable[str]:
         path = f"{_versions_root(plural, ref)}/code/changes"

@@ -433,7 +433,7 @@ class AsyncClient(AsyncCalls):
         `executions.list_run_files` lists the names.
         """
         path = f"/api/v1/executions/{execution_id}/files/download"
-        return (await self.send("GET", path, {"name": name})).content
+        return (await self._send("GET", path, {"name": name})).content
 
     async def stream_query(
         self, query: Mapping[str, Any], media_type: str
@@ -472,14 +472,26 @@ class AsyncClient(AsyncCalls):
 
         Use this for endpoints that this release of the SDK has no method for.
         """
-        arguments = self._settings.request(method, path, params, document, key, if_match)
+        return data_of(await self._send(method, path, params, document, key, if_match))
+
+    async def _send(
+        self,
+        method: str,
+        path: str,
+        params: Mapping[str, Any] | None,
+        document: object = None,
+        key: str | None = None,
+        if_match: int | str | None = None,
+    ) -> httpx.Response:
         settings = self._settings
+        arguments = settings.request(method, path, params, document, key, if_match)
         response = await send_async(
             self._http, settings.nodes, settings.patience, method, path, arguments
         )
-        data = data_of(response)
+        if not response.is_success:
+            raise refused(response)
         _log_warnings(response.headers.get(WARNINGS_HEADER))
-        return data
+        return response
 
 
 def _log_warnings(header: str | None) -> None:

@@ -87,10 +87,15 @@ class SandboxedCommand:
                     return
             if self._group is None:
                 await self._check_usage()
-            if self._writable and await asyncio.to_thread(_fills_disk, self._writable):
-                self._reason = "the command's files were about to fill the machine's disk"
+            if self._writable:
+                await self._check_disk()
         self.process.kill()
         await self.process.wait()
+
+    async def _check_disk(self) -> None:
+        is_filling_disk = await asyncio.to_thread(_fills_disk, self._writable)
+        if is_filling_disk:
+            self._reason = "the command's files were about to fill the machine's disk"
 
     async def _check_usage(self) -> None:
         used = await asyncio.to_thread(descendant_usage, self.process.id)
