@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from analytics import gaps, shared_failures
+from analytics import gaps, shared_failures, table_changes
 from analytics.charts.units import metric_title
 from analytics.feedback import is_same_episode
 from analytics.findings import ANALYST, findings, has_ended, overlaps, resolved
@@ -331,8 +331,8 @@ def describe_detector(detector: str, metric: str = "") -> tuple[str, str]:
         return "Metric change", "The metric has moved far from its earlier level, and stays there."
     if metric:
         return "Metric outlier", "The metric dropped to zero, or is far from that of recent runs."
-    for several in (shared_failures, gaps):
-        if detector == several.NAME:
-            return several.TITLE, several.EXPLANATION
+    for module in (shared_failures, gaps, table_changes):
+        if detector == module.NAME:
+            return module.TITLE, module.EXPLANATION
     detector_class = detectors.get(detector)
     return detector_class.title, detector_class.explanation

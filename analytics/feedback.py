@@ -18,7 +18,7 @@ from engine.core.ids import Instant, finding_id
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
 from engine.model.runs.report import BUILT_IN_METRICS
 
-AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
 Harm = Literal["high", "medium", "low"]
 HARMS: Final = get_args(Harm)
 
@@ -48,16 +48,18 @@ def anomaly_type(finding: Finding) -> AnomalyType:
         return "slowdown" if is_above(finding) else "speedup"
     if finding.signal == "failures":
         return "failures"
+    if finding.signal == "table":
+        return "table"
     return "irregular" if finding.signal == "cadence" else "outlier"
 
 
 def harm(finding: Finding) -> Harm:
     """Return how much an anomaly is likely to cost. `anomalies.sql` has the same rule.
 
-    Failures and empty results have lost work. A run or two that only needed more time or memory
-    than usual still did theirs.
+    Failures, empty results and changed tables have lost work. A run or two that only needed more
+    time or memory than usual still did theirs.
     """
-    if finding.signal == "failures" or (finding.metric and finding.value == 0):
+    if finding.signal in ("failures", "table") or (finding.metric and finding.value == 0):
         return "high"
     is_cost = finding.signal != "cadence" and finding.metric in ("", *BUILT_IN_METRICS)
     is_brief = not is_sustained(finding) and finding.runs <= HARMLESS_RUNS_MAX
@@ -122,6 +124,11 @@ def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
     """Return whether the feedback on one anomaly also applies to another of the same job."""
     if judged.metric != detected.metric:
         return False
+    if "table" in (judged.signal, detected.signal):
+        # Feedback on one column says nothing about another.
+        is_same = judged.evidence == detected.evidence
+        is_false = judged.feedback is Feedback.FALSE_POSITIVE
+        return is_same and (is_false or _recurs(judged, detected.first_us, zone))
     if judged.repeats is not None and judged.signal in ("duration", "mixed", "metric"):
         return _is_repetition(detected, judged, zone)
     if _kind(judged) != _kind(detected) or _is_more_extreme(detected, judged):

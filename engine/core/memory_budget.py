@@ -62,6 +62,7 @@ class Workload(NamedTuple):
 QUERY: Final = Workload("query", 64 * MIB, Scope.NODE)
 EXPORT: Final = Workload("export", 64 * MIB, Scope.NAMESPACE)
 REPORT_QUERY: Final = QUERY._replace(name="report query")
+TABLE_PROFILE: Final = QUERY._replace(name="table profile")
 RENDERING: Final = QUERY._replace(name="report")
 REPORT_JOB: Final = Workload("report job", 16 * MIB)
 LOG_READER: Final = Workload("log", 8 * MIB)

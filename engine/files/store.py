@@ -16,6 +16,7 @@ from typing import BinaryIO, Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData
+from engine.core.files import fsync_file
 from engine.core.ids import Instant
 from engine.logs.space import NOTHING, Disk, Space, file_space
 from engine.model.jobs.code import DIGEST
@@ -162,14 +163,14 @@ class ContentStore:
         path = self.path(content)
         os.utime(incoming, ns=(self._clock.now_us() * 1000,) * 2)
         if content.area is Area.CODE:  # it counts toward a majority
-            _flush(incoming)
+            fsync_file(incoming)
         with self._lock:
             path.parent.mkdir(parents=True, exist_ok=True)
             if self._used is not None and not path.exists():
                 self._used = self._used.plus(file_space(incoming.stat().st_size))
             incoming.replace(path)
         if content.area is Area.CODE:
-            _flush(path.parent)
+            fsync_file(path.parent)
 
     def delete(self, entries: Iterable[Entry]) -> None:
         """Delete content, unless it has been stored again since it was listed."""
@@ -216,11 +217,3 @@ class ContentStore:
             if self._used is None:
                 self._used = reduce(Space.plus, (each.space for each in self.entries()), NOTHING)
             return self._used
-
-
-def _flush(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -40,7 +40,7 @@ OUTPUT_COLUMNS: Final[dict[Table, tuple[str, tuple[str, ...]]]] = {
     schema.ATTEMPTS: ("execution_id", ("response", "error", "trace")),
     schema.ATTEMPT_REPORTS: ("execution_id", ("outputs",)),
     schema.RUN_METRICS: ("execution_id", ("name",)),
-    schema.RUN_FILES: ("execution_id", ("name",)),
+    schema.RUN_FILES: ("execution_id", ("name", "columns", "table_problem")),
     schema.REPLAY_CHANGES: ("execution_id", ("change",)),
     schema.RUN_CONTEXTS: ("execution_id", ("data",)),
     schema.WORKFLOW_STEPS: ("coalesce(nullif(execution_id, ''), run_id)", ("output", "error")),

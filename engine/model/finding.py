@@ -47,7 +47,7 @@ class Finding:
     Attributes:
         id: a hash of the job, detector and first run, so that repeated reports create no
             duplicates.
-        signal: duration, failures, cadence, metric or mixed.
+        signal: duration, failures, cadence, metric, table or mixed.
         first_us: the fire time of the first unusual run, in microseconds UTC.
         last_us: the fire time of the latest unusual run.
         runs: the number of runs outside the expected range.

@@ -51,12 +51,13 @@ STATES = ["open", "acknowledged", "muted", "resolved"]
 DEFAULT_STATES = ["open", "acknowledged"]
 PACE_S = 5.0
 TYPE = "type"
-AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
 TYPES: dict[AnomalyType, tuple[str, str]] = {
     "slowdown": ("Slowdown", "orange"),
     "failures": ("Failures", "red"),
     "metric": ("Metric", "yellow"),
     "irregular": ("Irregular runs", "violet"),
+    "table": ("Table change", "red"),
     "outlier": ("Outlier", "blue"),
     "speedup": ("Speedup", "green"),
 }
@@ -283,16 +284,18 @@ def _show_anomaly(console: Console, identity: str) -> None:
         return
     with st.container(border=True, key="card_finding", gap="xsmall"):
         _summary(console, finding)
-        data = scored_runs(
-            console, finding["job_id"], finding["detector"], finding.get("metric", "")
-        )
-        period = anomaly_chart(console, finding, data)
+        data, until = None, None
+        if finding["signal"] != "table":  # a change of columns has nothing to chart
+            data = scored_runs(
+                console, finding["job_id"], finding["detector"], finding.get("metric", "")
+            )
+            until = anomaly_chart(console, finding, data).until
         _affected_runs(console, finding, affected)
         _actions(console, finding)
         if members := finding.get("members"):
             _members(console, finding, members)
     if data:
-        detection_method(console, data, expanded=DETECTOR in st.query_params, until=period.until)
+        detection_method(console, data, expanded=DETECTOR in st.query_params, until=until)
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 

@@ -576,6 +576,14 @@ OTHER_TESTS = {
             "test_files_beyond_the_limits_are_withheld",
         ),
     ),
+    **dict.fromkeys(
+        ("WATCHED_TABLES", "WATCHED_COLUMNS", "TABLE_PROFILES"),
+        ("features/files/test_tables_cluster.py", "test_tables_beyond_the_limits_say_so"),
+    ),
+    **dict.fromkeys(
+        ("SQL_FILE_CALLS", "SQL_FILE_RUNS"),
+        ("features/files/test_run_file.py", "test_a_query_beyond_the_limits_is_refused"),
+    ),
     "CONTENT_PIECE": ("features/files/test_api.py", "test_a_piece_that_is_too_large_is_refused"),
     "OUTPUT_FILE": OUTPUT_FILE_TEST,
     "REPORTED_VALUES": OUTPUT_FILE_TEST,

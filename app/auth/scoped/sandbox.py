@@ -11,8 +11,9 @@ from engine.history.sandbox.pool import (
     SqlQueryResult,
     SqlStream,
 )
-from engine.history.sandbox.protocol import Explain, Format
+from engine.history.sandbox.protocol import Explain, Format, TableFile
 from engine.model.jobs.job import Document
+from engine.model.runs.tables import TableProfile
 
 
 class VisibleSandbox:
@@ -70,6 +71,10 @@ class VisibleSandbox:
             sight=self._visibility,
             context=context,
         )
+
+    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+        """Profile a file that the caller has been found to be allowed to read."""
+        return self._unscoped.profile(file, self._visibility)
 
     def running(self) -> list[RunningQuery]:
         """Return the running SQL queries that were started through this caller's sandbox.

@@ -262,6 +262,8 @@ def can_have_anomalies(export_dir: Path) -> bool:
     # Recorded anomalies may need to be resolved, and third-party detectors may need fewer runs.
     if paths_on_disk(export_dir, "findings") or extension_names("chronos.detectors"):
         return True
+    if paths_on_disk(export_dir, "run_files"):  # a table can change at its second run
+        return True
     with RunReader(export_dir) as reader:
         return reader.has_enough_runs()
 

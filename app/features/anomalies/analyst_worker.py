@@ -23,9 +23,11 @@ from analytics.models.detector import SUSTAINED_DETECTORS, Signal, detectors, lo
 from analytics.models.runs import Runs, metric_pairs
 from analytics.shared_failures import NAME as SHARED_FAILURE
 from analytics.shared_failures import QUIET_US, shared_failures, without_repeats
+from analytics.table_changes import NAME as TABLE_CHANGE
 from app.features.anomalies.import_scanner import ImportScanner
 from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.run_cache import JobHistory, RunCache
+from app.features.anomalies.table_scanner import TableScanner
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest, JobDirectory
 from engine.core.clock import DAY_US, HOUR_US, Clock, SystemClock
 from engine.core.ids import Instant, JobId, finding_id
@@ -81,6 +83,7 @@ class AnomalyScanner:
         self._reader = SegmentReader(export_dir)
         self._cache = RunCache(export_dir, runs_needed())
         self._imports = ImportScanner(export_dir, SystemClock())
+        self._tables = TableScanner(export_dir)
         self._jobs = JobDirectory({}, {}, {}, {})
         self._waiting: dict[JobId, None] = {}
         self._examined: set[JobId] = set()
@@ -93,12 +96,13 @@ class AnomalyScanner:
     def round(self, request: AnomalyRequest) -> Iterator[Finding]:
         """Scan the queued jobs once, and yield their anomalies.
 
-        The anomalies of single jobs come first, then periods in which several jobs did not run, a
-        portion of the imported runs, and the failures that jobs share.
+        The anomalies of tables and single jobs come first, then periods in which several jobs did
+        not run, a portion of the imported runs, and the failures that jobs share.
         Anomalies that have not changed since an earlier round may be left out.
         """
         if request.jobs is not None:
             self._jobs = request.jobs
+        yield from self._tables.scan(request.now_us)
         with_new_runs = self._cache.update(request.now_us)
         self._imports.update(request.now_us, has_new_runs=bool(with_new_runs))
         # An import can add months of runs, so this hour's search for slowdowns is out of date.
@@ -108,7 +112,8 @@ class AnomalyScanner:
         self._waiting |= dict.fromkeys(job for job in with_new_runs if job not in imported)
         if not self._waiting and not self._imports.is_pending():
             return
-        shared, recorded = self._shared_failures(request.now_us), self._reader.findings()
+        shared = self._shared_failures(request.now_us)
+        recorded = [old for old in self._reader.findings() if old.detector != TABLE_CHANGE]
         known, gaps = by_job(recorded), []
         for jobs in take_job_batches(self._waiting, self._cache.run_counts, SystemClock()):
             self._examined.update(jobs)

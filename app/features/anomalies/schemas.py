@@ -9,7 +9,7 @@ from pydantic import Field
 from analytics.feedback import AnomalyType, Harm
 from app.api.envelope import ApiModel, JobIdentity, ResponseModel
 
-Signal = Literal["duration", "failures", "cadence", "mixed", "metric"]
+Signal = Literal["duration", "failures", "cadence", "mixed", "metric", "table"]
 FeedbackName = Literal["false_positive", "expected"]
 Repeats = Literal["daily", "weekly", "monthly"]
 
@@ -39,7 +39,7 @@ class Finding(ResponseModel):
     explanation: str
     type: NotRequired[Annotated[AnomalyType, Field(default="outlier")]]
     """The type: a lasting slowdown or speedup, failures, irregular gaps between runs,
-    single outliers, or a metric.
+    single outliers, a metric, or the columns of a stored table.
     """
     metric: NotRequired[Annotated[str, Field(default="")]]
     """The unusual metric, such as `rows`, `cpu_ms` or `peak_memory_bytes`. Otherwise empty."""

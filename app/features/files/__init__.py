@@ -21,6 +21,7 @@ FEATURE = Feature(
     requires=("executions", "logs", "work"),
     routes=(
         Routes("api:router", under=("/api/v1/executions/*/files",)),
+        Routes("results_api:router", under=("/api/v1/jobs/*/results",)),
         Routes("code_api:router", under=("/api/v1/jobs/*/code", "/api/v1/code")),
         Routes("worker_api:router", under=("/api/v1/workers/*/attempts",)),
         Routes("internal_api:router", under=("/internal/content",)),

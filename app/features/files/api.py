@@ -1,4 +1,4 @@
-"""Routes that list and download the files of runs."""
+"""Routes that list, download and preview the files of runs."""
 
 from __future__ import annotations
 
@@ -15,18 +15,22 @@ from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up, find_execution
 from app.features.files import schemas
+from app.features.files.tables import content_of, preview_table
 from app.features.files.transfers import DOWNLOAD, download, require
 from app.node.services import Services
-from engine.files.store import Area, ContentId
 from engine.history.queries.run_files import RunFile, files_of, step_runs
+from engine.model.runs.tables import TableProfile
 from engine.model.validation.reader import one_of
 
 router = ApiRouter(
     prefix="/api/v1/executions",
-    needs="execution:read",
     tags=["executions"],
+    needs="execution:read",
     dependencies=[Depends(confirm_read)],
 )
+
+
+FileName = Annotated[str, Query(description="The file's name, as it is listed.")]
 
 
 async def files_of_run(services: Services, execution_id: str) -> list[RunFile]:
@@ -52,7 +56,28 @@ def file_document(found: RunFile) -> schemas.RunFile:
         "digest": found.file.digest or None,
         "problem": found.file.problem or None,
         "execution_id": found.execution_id,
+        "table": _table_document(found.file.table) if found.file.table else None,
+        "table_problem": found.file.table_problem or None,
     }
+
+
+def _table_document(table: TableProfile) -> schemas.FileTable:
+    columns: list[schemas.ColumnProfile] = [
+        {"name": column.name, "type": column.type, "missing": column.missing / (table.rows or 1)}
+        for column in table.columns
+    ]
+    return {"rows": table.rows, "columns": columns}
+
+
+async def _named_file(request: Request, execution_id: str, name: str) -> RunFile:
+    """Return a file of a run once this node has it, or refuse the request with the reason."""
+    files = {found.path: found for found in await files_of_run(services_of(request), execution_id)}
+    if (found := files.get(name)) is None:
+        raise not_found("file", name, one_of(name, [*files]) if files else "the run has no files")
+    if found.file.problem:
+        raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
+    await require(request, content_of(found), found.file.size_bytes, f"the file {name}")
+    return found
 
 
 @router.get("/{execution_id}/files", responses=errors(400, 404))
@@ -67,17 +92,26 @@ async def list_run_files(request: Request, execution_id: str) -> Reply[schemas.R
     response_class=Response,
     responses=DOWNLOAD | errors(400, 404, 503),
 )
-async def download_run_file(
+async def download_run_file(request: Request, execution_id: str, name: FileName) -> Response:
+    """Download a file of a run. The header `Range` selects a part."""
+    return download(request, content_of(await _named_file(request, execution_id, name)), name)
+
+
+@router.get("/{execution_id}/files/table", responses=errors(400, 404, 503))
+async def preview_run_table(
     request: Request,
     execution_id: str,
-    name: Annotated[str, Query(description="The file's name, as it is listed.")],
-) -> Response:
-    """Download a file of a run. The header `Range` selects a part."""
-    files = {found.path: found for found in await files_of_run(services_of(request), execution_id)}
-    if (found := files.get(name)) is None:
-        raise not_found("file", name, one_of(name, [*files]) if files else "the run has no files")
-    if found.file.problem:
-        raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
-    content = ContentId(Area.FILES, found.namespace, found.file.digest)
-    await require(request, content, found.file.size_bytes, f"the file {name}")
-    return download(request, content, name)
+    name: FileName,
+    limit: Annotated[int, Query(ge=1, le=10_000, description="The number of rows.")] = 100,
+) -> Reply[schemas.TablePreview]:
+    """Return the first rows of a Parquet or CSV file of a run."""
+    found = await _named_file(request, execution_id, name)
+    result = await run_in_threadpool(preview_table, services_of(request), found, limit)
+    row_count = found.file.table.rows if found.file.table else None
+    return answer(
+        {
+            "columns": [{"name": each["name"], "type": each["type"]} for each in result.columns],
+            "rows": result.rows or [],
+            "row_count": row_count if result.truncated else result.row_count,
+        }
+    )

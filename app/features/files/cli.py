@@ -50,17 +50,24 @@ def files(
             {
                 "name": file["name"],
                 "size": file_size(file["size_bytes"]),
+                "table": _table_words(file),
                 "withheld": file["problem"],
             }
             for file in listed["files"]
         ]
-        is_any_withheld = any(row["withheld"] for row in table)
-        show(listed, output, rows(table, ("name", "size", *["withheld"] * is_any_withheld)))
+        used = [name for name in ("table", "withheld") if any(row[name] for row in table)]
+        show(listed, output, rows(table, ("name", "size", *used)))
     elif not listed["files"]:
         print_notice(f"the run {run_id} has left no files in $CHRONOS_FILES")
     for file in listed["files"] if to is not None and not name else ():
         if file["problem"]:
             refuse(f"{file['name']} was not stored, because {file['problem']}")
+
+
+def _table_words(file: types.RunFile) -> str:
+    if table := file["table"]:
+        return f"{counted(table['rows'], 'row')}, {counted(len(table['columns']), 'column')}"
+    return f"not read, because {file['table_problem']}" if file["table_problem"] else ""
 
 
 def _latest_run(client: ApiClient, ref: str) -> str:

@@ -8,7 +8,10 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
+from msgspec import structs
+
 from app.features.files.copier import ContentCopier
+from app.features.files.profiles import with_profiles
 from app.node.context import NodeContext
 from app.sdk import SDK_FOLDER
 from engine.core.errors import ChronosError, NotReady
@@ -19,6 +22,7 @@ from engine.dispatch.dispatcher import Request
 from engine.files.names import name_problem, printable
 from engine.files.store import Area, ContentId
 from engine.model.runs.report import AttemptReport, StoredFile
+from engine.model.runs.tables import table_format
 
 COPY_WAIT_S: Final = 2.0
 """How long a result waits for its files to reach a majority. They are copied further after that."""
@@ -75,10 +79,15 @@ class NodeFiles:
         contents = {ContentId(Area.FILES, namespace, file.digest) for file in files if file.digest}
         if contents:
             await self._copier.spread(sorted(contents), COPY_WAIT_S)
-        return report.with_files(files)
+        report = report.with_files(files)
+        if any(table_format(file.name) for file in files):
+            return await asyncio.to_thread(with_profiles, self._node, namespace, report)
+        return report
 
     async def _confirmed(self, namespace: str, file: StoredFile) -> StoredFile:
         """Return a reported file as it is if this node has it or can fetch it, or else withheld."""
+        # A profile becomes part of SQL, so only the node's own is accepted.
+        file = structs.replace(file, table=None, table_problem="")
         if not file.digest:
             return file
         content = ContentId(Area.FILES, namespace, file.digest)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 from app.api.envelope import ResponseModel
 
@@ -11,6 +11,54 @@ class ReceivedContent(ResponseModel):
     """How much of an upload a node has. The next piece starts there."""
 
     received_bytes: int
+
+
+class ColumnProfile(ResponseModel):
+    """A column of a stored table."""
+
+    name: str
+    type: str
+    """Its type in DuckDB."""
+    missing: float
+    """The share of the rows in which it has no value, from 0 to 1."""
+
+
+class FileTable(ResponseModel):
+    """The size and the columns of a stored Parquet or CSV file."""
+
+    rows: int
+    columns: list[ColumnProfile]
+
+
+class PreviewColumn(ResponseModel):
+    """A column of a table's preview."""
+
+    name: str
+    type: str
+
+
+class TablePreview(ResponseModel):
+    """The first rows of a stored Parquet or CSV file."""
+
+    columns: list[PreviewColumn]
+    rows: list[list[Any]]
+    row_count: int | None
+    """The number of all its rows, or null if they have not been counted."""
+
+
+class JobResult(ResponseModel):
+    """The run that stands for a period: its latest success, or else its latest run."""
+
+    execution_id: str
+    date: str
+    fire_time: str
+    succeeded: bool
+
+
+class JobResults(ResponseModel):
+    """The results of a job that have files, newest first."""
+
+    results: list[JobResult]
 
 
 class RunFile(ResponseModel):
@@ -25,6 +73,10 @@ class RunFile(ResponseModel):
     """Why the file was withheld."""
     execution_id: str
     """The run that wrote it, which for a workflow is the run of a step."""
+    table: FileTable | None
+    """The profile of a Parquet or CSV file."""
+    table_problem: str | None
+    """Why such a file has no profile."""
 
 
 class RunFiles(ResponseModel):

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("advice", "costs"),
+    requires=("advice", "costs", "files"),
     routes=(
         Routes("files_api:router", under=("/api/v1/sql/tables", "/api/v1/sql/queries")),
         Routes("chart_api:router", under=("/api/v1/sql/chart",)),

@@ -15,6 +15,7 @@ from engine.core.clock import HOUR_US, rfc3339
 from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.history.sandbox.pool import QueryContext
+from engine.history.sandbox.protocol import FileSeries
 from engine.history.storage.views import COSTS, FORECASTS
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
@@ -28,7 +29,7 @@ FORECAST_RUNS_MAX: Final = 3_000
 def query_context(
     services: Services, parameters: Document, cost_period: tuple[Instant, Instant] | None = None
 ) -> QueryContext:
-    """Return the context in which a caller's query can read the computed tables.
+    """Return the context in which a caller's query can read computed tables and files of runs.
 
     Args:
         services: limited to what the caller may see.
@@ -48,7 +49,12 @@ def query_context(
             _forecasts(services, now_us) if table == FORECASTS.name else _recommendations(services)
         )
 
-    return QueryContext(compute=compute)
+    def find_files(job: str, name: str) -> FileSeries:
+        from app.features.files.tables import find_series
+
+        return find_series(services, job, name)
+
+    return QueryContext(compute=compute, find_files=find_files)
 
 
 def _job(job_id: str = "", namespace: str = "", name: str = "") -> Document:

@@ -1282,6 +1282,20 @@ class AsyncExceptions(
 class AsyncExecutions(AsyncAsking):
     """The methods of `client.executions`."""
 
+    async def preview_run_table(
+        self, execution_id: str, *, name: str | None = None, limit: int | None = None
+    ) -> types.TablePreview:
+        """Return the first rows of a Parquet or CSV file of a run.
+
+        Args:
+            name: The file's name, as it is listed.
+            limit: The number of rows.
+        """
+        result: types.TablePreview = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files/table", {"name": name, "limit": limit}
+        )
+        return result
+
     async def read_log_bytes(
         self,
         execution_id: str,
@@ -1676,7 +1690,7 @@ class AsyncFindings(AsyncAsking):
         state: str | None = None,
         job_id: str | None = None,
         limit: int | None = None,
-        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
         | None = None,
         sort: Literal["newest", "longest", "harm"] | None = None,
         namespace: str | None = None,
@@ -2454,6 +2468,17 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.Recommendations = await self._asks(
             "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations"
+        )
+        return result
+
+    async def list_results(self, ref: str, *, limit: int | None = None) -> types.JobResults:
+        """List the runs whose files stand for a job's periods, newest first.
+
+        Args:
+            limit: How many of the latest runs to look at.
+        """
+        result: types.JobResults = await self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/results", {"limit": limit}
         )
         return result
 

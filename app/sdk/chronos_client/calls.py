@@ -1256,6 +1256,20 @@ class Exceptions(
 class Executions(Asking):
     """The methods of `client.executions`."""
 
+    def preview_run_table(
+        self, execution_id: str, *, name: str | None = None, limit: int | None = None
+    ) -> types.TablePreview:
+        """Return the first rows of a Parquet or CSV file of a run.
+
+        Args:
+            name: The file's name, as it is listed.
+            limit: The number of rows.
+        """
+        result: types.TablePreview = self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files/table", {"name": name, "limit": limit}
+        )
+        return result
+
     def read_log_bytes(
         self,
         execution_id: str,
@@ -1644,7 +1658,7 @@ class Findings(Asking):
         state: str | None = None,
         job_id: str | None = None,
         limit: int | None = None,
-        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]
+        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
         | None = None,
         sort: Literal["newest", "longest", "harm"] | None = None,
         namespace: str | None = None,
@@ -2420,6 +2434,17 @@ class Jobs(Asking):
         """
         result: types.Recommendations = self._asks(
             "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations"
+        )
+        return result
+
+    def list_results(self, ref: str, *, limit: int | None = None) -> types.JobResults:
+        """List the runs whose files stand for a job's periods, newest first.
+
+        Args:
+            limit: How many of the latest runs to look at.
+        """
+        result: types.JobResults = self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/results", {"limit": limit}
         )
         return result
 

@@ -2176,6 +2176,16 @@ class CodeReferencePatch(TypedDict):
     dirty: NotRequired[bool | None]
 
 
+class ColumnProfile(TypedDict):
+    """A column of a stored table."""
+
+    name: str
+    type: str
+    """Its type in DuckDB."""
+    missing: float
+    """The share of the rows in which it has no value, from 0 to 1."""
+
+
 class Command(TypedDict):
     """Options for a shell command: what to run, where, and with which restrictions."""
 
@@ -4015,6 +4025,13 @@ class FileChange(TypedDict):
     """The unified diff, or a line that says why there is none."""
 
 
+class FileTable(TypedDict):
+    """The size and the columns of a stored Parquet or CSV file."""
+
+    rows: int
+    columns: list[ColumnProfile]
+
+
 class Finding(TypedDict):
     """An anomaly: an episode of unusual runs of a job, found by one detector."""
 
@@ -4028,9 +4045,11 @@ class Finding(TypedDict):
     detector: str
     title: str
     explanation: str
-    type: NotRequired[Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric"]]
+    type: NotRequired[
+        Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
+    ]
     """The type: a lasting slowdown or speedup, failures, irregular gaps between runs, single
-    outliers, or a metric.
+    outliers, a metric, or the columns of a stored table.
     """
     metric: NotRequired[str]
     """The unusual metric, such as `rows`, `cpu_ms` or `peak_memory_bytes`. Otherwise empty."""
@@ -4038,7 +4057,7 @@ class Finding(TypedDict):
     """`high` for failures and a drop to zero, and `low` for one or two runs that only needed
     more time or memory.
     """
-    signal: Literal["duration", "failures", "cadence", "mixed", "metric"]
+    signal: Literal["duration", "failures", "cadence", "mixed", "metric", "table"]
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
     last_at: str
@@ -5362,6 +5381,21 @@ class JobPlan(TypedDict):
     """How an update would change the job's fire times in the next day."""
     cost: PlannedCost | None
     """How an update would change the cost of the job's runs."""
+
+
+class JobResult(TypedDict):
+    """The run that stands for a period: its latest success, or else its latest run."""
+
+    execution_id: str
+    date: str
+    fire_time: str
+    succeeded: bool
+
+
+class JobResults(TypedDict):
+    """The results of a job that have files, newest first."""
+
+    results: list[JobResult]
 
 
 class JobRisk(TypedDict):
@@ -7572,6 +7606,13 @@ class Preview(TypedDict):
     next: list[Fire]
     clock_change: ClockChange | None
     effect: NotRequired[EditEffect | None]
+
+
+class PreviewColumn(TypedDict):
+    """A column of a table's preview."""
+
+    name: str
+    type: str
 
 
 class PriceBooks(TypedDict):
@@ -9831,6 +9872,10 @@ class RunFile(TypedDict):
     """Why the file was withheld."""
     execution_id: str
     """The run that wrote it, which for a workflow is the run of a step."""
+    table: FileTable | None
+    """The profile of a Parquet or CSV file."""
+    table_problem: str | None
+    """Why such a file has no profile."""
 
 
 class RunFiles(TypedDict):
@@ -10944,6 +10989,15 @@ class Sync(TypedDict):
 
     agreed: NotRequired[str]
     """The commit whose deletions the user confirms."""
+
+
+class TablePreview(TypedDict):
+    """The first rows of a stored Parquet or CSV file."""
+
+    columns: list[PreviewColumn]
+    rows: list[list[Any]]
+    row_count: int | None
+    """The number of all its rows, or null if they have not been counted."""
 
 
 class Target(TypedDict):

@@ -40,6 +40,9 @@ from engine.model.workflows.step_output import unavailable
 _NO_COMMANDS: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
+STORING_FILES_US: Final = 600_000_000
+"""How long storing and profiling the largest files may take, after their command has ended."""
+
 
 class ClusterFiles(ContentSource, Protocol):
     """A node's access to the cluster's code and files, for its own commands and for workers'."""
@@ -88,8 +91,8 @@ class CommandDispatcher(AsyncDispatcher):
         return job_target_name(request.job.spec)
 
     def overrun_us(self, request: Request) -> int:
-        """Return the extra time for two grace periods: the command's and its predecessor's."""
-        return 2 * extra_grace_us(request.job.spec)
+        """Return the time for the command's grace period, its predecessor's, and its files."""
+        return 2 * extra_grace_us(request.job.spec) + STORING_FILES_US
 
     def expect(self, job: Job) -> None:
         """Have a shim ready for an upcoming job, unless it may wait or run elsewhere."""

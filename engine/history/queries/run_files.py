@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Mapping
+from operator import attrgetter
 from typing import Any, NamedTuple
+
+import msgspec
 
 from engine.core.ids import ExecutionId
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.queries.workflow_records import records_of
+from engine.history.queries.workflow_records import RunStart, records_of
 from engine.history.queries.workflow_steps import steps_of
 from engine.history.readable import Readable, fetch_all
 from engine.history.storage.sqlfiles import sql
@@ -36,31 +39,75 @@ class StepRun(NamedTuple):
 
     @property
     def folder(self) -> str:
-        return self.node if self.item is None else f"{self.node}/{self.item}"
+        return step_folder(self.node, self.item)
 
 
-def files_of(history: Readable, folders: Mapping[str, ExecutionId]) -> list[RunFile]:
-    """Return the files of finished runs, each run's below its folder. That folder may be ""."""
-    return sorted(_files_below(history, folders))
+def step_folder(node: str, item: int | None) -> str:
+    """Return the folder that has the files of a step, or of one item of a fan-out."""
+    return node if item is None else f"{node}/{item}"
 
 
-def _files_below(history: Readable, folders: Mapping[str, ExecutionId]) -> Iterator[RunFile]:
-    if not folders:
-        return
-    files = defaultdict[ExecutionId, list[RunFile]](list)
-    for run, namespace, attempt, name, size, digest, problem in _rows(
-        history, "files_of_runs", ids=[*folders.values()]
-    ):
-        file = StoredFile(name=name, size_bytes=size, digest=digest, problem=problem)
-        files[run].append(RunFile(name, run, namespace, attempt, file))
-    others = [run for run in folders.values() if run not in files]
-    workflows = dict(_rows(history, "workflow_runs_among", ids=others)) if others else {}
-    for folder, run in folders.items():
-        prefix = f"{folder}/" if folder else ""
-        yield from (file._replace(path=prefix + file.path) for file in files.get(run, ()))
-        if run in workflows:
-            steps = step_runs(history, run, workflows[run])
-            yield from _files_below(history, {prefix + s.folder: s.execution_id for s in steps})
+def files_of(
+    history: Readable, folders: Mapping[str, ExecutionId], suffix: str = ""
+) -> list[RunFile]:
+    """Return the files of finished runs, each run's below its folder. That folder may be "".
+
+    `suffix` selects files by the end of their own name.
+    """
+    runs = with_steps(history, folders)
+    by_run = defaultdict[ExecutionId, list[RunFile]](list)
+    rows = _rows(history, "files_of_runs", ids=[*runs.values()], suffix=suffix) if runs else []
+    for run, namespace, attempt, text in rows:
+        file = msgspec.json.decode(text, type=StoredFile)
+        by_run[run].append(RunFile(file.name, run, namespace, attempt, file))
+    found = (
+        file._replace(path=_below(folder, file.path))
+        for folder, run in runs.items()
+        for file in by_run.get(run, ())
+    )
+    return sorted(found, key=attrgetter("path"))
+
+
+def runs_with_files(history: Readable, runs: Collection[ExecutionId]) -> set[ExecutionId]:
+    """Return those of some finished runs that have left files, or whose steps have."""
+    folders = with_steps(history, {run: run for run in runs})
+    leavers = {run for (run,) in _rows(history, "runs_with_files", ids=[*folders.values()])}
+    return {folder.partition("/")[0] for folder, run in folders.items() if run in leavers}
+
+
+def with_steps(history: Readable, folders: Mapping[str, ExecutionId]) -> dict[str, ExecutionId]:
+    """Return runs by their folder, with each workflow run replaced by the runs of its steps."""
+    ids = [*folders.values()]
+    workflows = dict(_rows(history, "workflow_runs_among", ids=ids)) if ids else {}
+    if not workflows:
+        return dict(folders)
+    steps = _steps_by_workflow_run(history, workflows)
+    inner = {
+        _below(folder, step): step_run
+        for folder, run in folders.items()
+        for step, step_run in steps.get(run, {}).items()
+    }
+    others = {folder: run for folder, run in folders.items() if run not in workflows}
+    return others | with_steps(history, inner)
+
+
+def _below(folder: str, path: str) -> str:
+    return f"{folder}/{path}" if folder else path
+
+
+def _steps_by_workflow_run(
+    history: Readable, workflows: Mapping[ExecutionId, ExecutionId]
+) -> dict[ExecutionId, dict[str, ExecutionId]]:
+    """Return the runs of steps by folder. `workflows` maps runs to the ones that they repeat."""
+    steps = defaultdict[ExecutionId, dict[str, ExecutionId]](dict)
+    for run, node, item, step_run in _rows(history, "step_runs_of_workflows", ids=[*workflows]):
+        steps[run][step_folder(node, item)] = step_run
+    for run, data in _rows(history, "workflow_starts", ids=[*workflows]):
+        start = msgspec.json.decode(data, type=RunStart)
+        if start.steps or start.entries:  # it has reused results, which takes further queries
+            reused = step_runs(history, run, workflows[run])
+            steps[run] = {step.folder: step.execution_id for step in reused}
+    return steps
 
 
 def step_runs(

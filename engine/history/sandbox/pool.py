@@ -24,28 +24,43 @@ import engine
 from engine.core.clock import FOREVER_US, SystemClock
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, new_query_id
-from engine.core.memory_budget import BUDGET, EXPORT, QUERY, REPORT_QUERY, Reservation, Workload
+from engine.core.memory_budget import (
+    BUDGET,
+    EXPORT,
+    QUERY,
+    REPORT_QUERY,
+    TABLE_PROFILE,
+    Reservation,
+    Workload,
+)
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import export_progress
 from engine.history.export.snapshots import snapshot
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, ColdStorageCache
+from engine.history.sandbox.file_calls import file_calls
 from engine.history.sandbox.protocol import (
     REDUCE_QUERY_HINT,
     Explain,
+    FileSeries,
     Format,
+    ProfileRequest,
     QueryRequest,
+    TableFile,
     read_frame,
     write_frame,
 )
 from engine.history.storage.memory_limits import QUERY_MB
 from engine.history.storage.schema import JOBS, STORED
 from engine.model.jobs.job import Document
+from engine.model.runs.tables import TableProfile
 
 IDLE_WORKERS_MAX: Final = 2
 STREAM_SECONDS_MAX: Final = 3600.0
 """Time limit of a streamed query, including the time that its client takes to read it."""
 REPORT_QUEUE_S: Final = 600.0
 """How long a report's query waits for its turn, when many reports are due at once."""
+PROFILE_S: Final = 10.0
+"""The time limit for the profile of a table, and for the wait before it."""
 KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
@@ -78,12 +93,17 @@ def _no_rows_available(table: str) -> Iterable[Document]:
     raise _problem(f"reads {table}, which is not available here", "use POST /api/v1/sql")
 
 
+def _no_files_available(job: str, name: str) -> FileSeries:
+    return FileSeries(job=job, name=name, problem="run_file is not available here")
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class QueryContext:
     """The computed rows, filters and limits with which a query runs.
 
     Attributes:
         compute: returns the rows of a computed table.
+        find_files: returns the files for a call of `run_file`, given its job and file name.
         filters: see `QueryRequest`, also for `has_steps`.
         is_report: whether the query has the workers and the longer time limit of reports.
         is_trusted: whether the SQL is Chronos's own, so that a filter is enough to hide rows.
@@ -91,6 +111,7 @@ class QueryContext:
     """
 
     compute: Callable[[str], Iterable[Document]] = _no_rows_available
+    find_files: Callable[[str, str], FileSeries] = _no_files_available
     filters: Mapping[str, str] = field(default_factory=dict)
     has_steps: bool = False
     is_report: bool = False
@@ -188,6 +209,10 @@ class Sql(Protocol):
         """Return the whole result of one query as a file."""
         ...
 
+    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+        """Count the rows and the missing values of a stored table."""
+        ...
+
     def running(self) -> list[RunningQuery]:
         """Return the SQL queries that are currently running."""
         ...
@@ -200,7 +225,7 @@ class Sql(Protocol):
 class SqlSandbox:
     """A small pool of SQL worker processes, which are started on demand and then reused.
 
-    Streams and reports have workers of their own, so that they do not delay other queries.
+    Streams, reports and profiles have their own workers, so that they delay no other query.
 
     Args:
         export_dir: the folder of the segments. The workers may read nothing else.
@@ -234,6 +259,7 @@ class SqlSandbox:
         self._report_workers = _WorkerGroup(
             REPORT_QUERY, chunk_seconds_max, chunk_seconds_max, REPORT_QUEUE_S
         )
+        self._profile_workers = _WorkerGroup(TABLE_PROFILE, PROFILE_S, PROFILE_S, PROFILE_S)
         self._lock = threading.Lock()
         self._alive: set[subprocess.Popen[bytes]] = set()
         self._running: dict[str, RunningQuery] = {}
@@ -244,7 +270,12 @@ class SqlSandbox:
         self._open = False
         with self._lock:
             alive = list(self._alive)
-            for workers in (self._query_workers, self._stream_workers, self._report_workers):
+            for workers in (
+                self._query_workers,
+                self._stream_workers,
+                self._report_workers,
+                self._profile_workers,
+            ):
                 workers.idle.clear()
         for process in alive:
             self._kill_worker(process)
@@ -343,6 +374,20 @@ class SqlSandbox:
         )
         return SqlStream(chunks, as_of, lambda: self._cancel(running))
 
+    def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
+        """Count the rows and the missing values of a stored table. This blocks.
+
+        Raises:
+            InvalidDocument: the file is no table, or reading it exceeded a limit.
+            LimitExceeded: the node was too busy to start, or ran out of memory.
+        """
+        running = RunningQuery(new_query_id(), "", SystemClock().now_us(), sight)
+        with self._reserve(self._profile_workers, sight) as memory:
+            ((_, payload),) = self._responses(
+                self._profile_workers, memory, running, ProfileRequest(file)
+            )
+        return msgspec.json.decode(payload, type=TableProfile)
+
     def _chunks(
         self, running: RunningQuery, request: QueryRequest, context: QueryContext
     ) -> Generator[bytes, None, None]:
@@ -434,7 +479,7 @@ class SqlSandbox:
         workers: _WorkerGroup,
         memory: Reservation,
         running: RunningQuery,
-        request: QueryRequest,
+        request: QueryRequest | ProfileRequest,
     ) -> Generator[tuple[Document, bytes], None, None]:
         """Send a request to a worker, and yield any chunks and then its final response."""
         idle = self._take_idle_worker(workers)
@@ -517,7 +562,7 @@ class SqlSandbox:
 
 def _exchange(
     process: subprocess.Popen[bytes],
-    request: QueryRequest | None,
+    request: QueryRequest | ProfileRequest | None,
     seconds_max: float,
     startup_s: float,
     running: RunningQuery,
@@ -568,6 +613,7 @@ def _request(
         hidden={name: rows for name in names if (rows := sight.rows(name)) != "true"},
         filters=dict(context.filters),
         has_steps=context.has_steps,
+        series=[context.find_files(*call) for call in file_calls(sql, parameters or {})],
     )
     if not context.is_trusted:
         return request

@@ -9,9 +9,12 @@ from typing import Any, BinaryIO, Final, Literal
 
 import msgspec
 
+from engine.model.runs.tables import TableProfile
+
 Format = Literal["json", "objects", "csv", "arrow", "parquet"]
 """`objects` is a JSON file with an object for each row."""
 Explain = Literal["", "plan", "analyze"]
+LABEL_TYPES: Final = {"run_date": "DATE", "run_time": "TIMESTAMP"}
 REDUCE_QUERY_HINT: Final = (
     "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )
@@ -27,7 +30,44 @@ def read_frame(source: BinaryIO) -> bytes | None:
     return body if len(body) == size else None
 
 
-class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
+class TableFile(msgspec.Struct, frozen=True, kw_only=True):
+    """A stored Parquet or CSV file that a worker may read.
+
+    Attributes:
+        table: its profile, if one was recorded.
+        labels: the values of further columns, which are named in `LABEL_TYPES`.
+        problem: the error of a query that needs the file, if it is not on this node.
+    """
+
+    path: str
+    name: str
+    table: TableProfile | None = None
+    labels: dict[str, str] = {}
+    problem: str = ""
+
+    @property
+    def subject(self) -> str:
+        """The words by which a message refers to the file."""
+        date = self.labels.get("run_date")
+        return f"{self.name} of {date}" if date else self.name
+
+
+class FileSeries(msgspec.Struct, frozen=True, kw_only=True):
+    """The files that a call of `run_file` reads, newest first, or the `problem` with that call."""
+
+    job: str
+    name: str
+    files: list[TableFile] = []
+    problem: str = ""
+
+
+class ProfileRequest(msgspec.Struct, frozen=True, tag=True):
+    """Asks a worker for the `TableProfile` of a file."""
+
+    file: TableFile
+
+
+class QueryRequest(msgspec.Struct, frozen=True, kw_only=True, tag=True):
     """A query for a worker.
 
     If the query needs more than the request has, the worker responds with its `needs`, and the
@@ -43,6 +83,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
         older: files with attempts that were fetched from cold storage.
         computed: the rows of each computed table, as a JSON array of objects.
         snapshot: the files of some tables, instead of the current ones.
+        series: the files for each call of `run_file` in the SQL.
     """
 
     sql: str
@@ -58,6 +99,7 @@ class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
     older: list[str] | None = None
     computed: dict[str, str] | None = None
     snapshot: dict[str, list[str]] = {}
+    series: list[FileSeries] = []
 
     def condition(self, table: str) -> str:
         """Return the SQL condition for the rows of a table that the query reads."""

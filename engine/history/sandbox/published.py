@@ -28,9 +28,10 @@ from engine.history.sandbox.added_columns import (
 )
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
 from engine.history.sandbox.parameters import bind_parameters
-from engine.history.sandbox.protocol import QueryRequest
+from engine.history.sandbox.protocol import QueryRequest, TableFile
 from engine.history.sandbox.query_files import ROOT, QueryFiles
-from engine.history.sandbox.validation import ValidatedQuery
+from engine.history.sandbox.table_files import create_run_file, profile
+from engine.history.sandbox.validation import ValidatedQuery, sql_error
 from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, JOBS, Table
 from engine.history.storage.views import (
@@ -41,10 +42,12 @@ from engine.history.storage.views import (
     VIEWS_WITH_STEPS,
 )
 from engine.model.parameter import quote_literal
+from engine.model.runs.tables import TableProfile
 
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62
 PARALLEL_THREADS: Final = 2
+LEAVE_OUT_DAY: Final = "run that day again, or leave it out with a condition on run_date"
 
 
 class QueryDatabase(NamedTuple):
@@ -139,10 +142,23 @@ class PublishedTables:
                     as_json = f"SELECT to_json(coalesce(list(row), [])) FROM ({rows}) AS row"  # noqa: S608  # trusted SQL
                     ((text,),) = self.trusted.execute(as_json, [text]).fetchall()
                 cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
+            if query.reads_run_files:
+                create_run_file(cursor, database.files, request.series)
             if contested := contested_names(query):
                 values = bind_parameters(query.parameters, request.parameters)
                 prefer_other_meanings(cursor, query, contested, values)
-            yield database
+            try:
+                yield database
+            except Exception as error:
+                if problem := database.files.problem:
+                    raise sql_error(problem, LEAVE_OUT_DAY) from error
+                raise
+
+    def profile(self, file: TableFile) -> TableProfile:
+        """Profile a table in a new database, or raise `UnreadableTable`."""
+        database, self._unused = self.prepare(), None
+        with database.cursor as cursor:
+            return profile(cursor, database.files, file)
 
     def _select(self, name: str, paths: Sequence[Path], locate: Callable[[Path], str]) -> str:
         """Return the query for all rows of a history table, from its exported Parquet files."""

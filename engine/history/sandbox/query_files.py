@@ -8,8 +8,12 @@ from datetime import UTC, datetime
 from io import FileIO
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import quote
 
 from fsspec import AbstractFileSystem
+
+from engine.history.sandbox.protocol import TableFile
+from engine.model.runs.tables import table_format
 
 ROOT: Final = "history://"
 
@@ -31,6 +35,9 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         super().__init__()
         self._paths: dict[str, Path] = {}
         self._inodes: dict[str, int] = {}
+        self._problems: dict[str, str] = {}
+        self.problem = ""
+        """Why a file that the query needed could not be opened."""
 
     def add(self, path: Path) -> str:
         """Make a file readable, and return its name, which includes that of its day's folder."""
@@ -38,9 +45,25 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         self._paths[name] = path
         return name
 
+    def add_table(self, file: TableFile) -> str:
+        """Make a run's file readable, and return its name, which has a folder for each label."""
+        folders = "".join(f"{label}={quote(value)}/" for label, value in file.labels.items())
+        name = f"{ROOT}{folders}{len(self._paths)}.{table_format(file.name)}"
+        self._paths[name] = Path(file.path)
+        if file.problem:
+            self._problems[name] = file.problem
+        return name
+
+    def problem_of(self, name: str) -> str:
+        """Return why a file that was added cannot be opened, or "" if it can."""
+        return self._problems.get(name, "")
+
     def open(self, path: str, mode: str = "rb", **_: Any) -> FileIO:
         if mode != "rb":
             raise PermissionError("a query cannot write files")
+        if problem := self.problem_of(path):
+            self.problem = problem
+            raise PermissionError(problem)
         try:
             file = _SelfClosingFile(self._paths[path])
         except OSError as error:  # its message has the real path

@@ -59,6 +59,7 @@ class ValidatedQuery(NamedTuple):
         has_plan: whether DuckDB can plan it without running any part of it.
         unqualified_names: the names by which it may refer to a column without naming a table.
         has_natural_join: whether it may join tables by all the columns that they share.
+        reads_run_files: whether it may call `run_file`.
     """
 
     sql: str
@@ -68,6 +69,7 @@ class ValidatedQuery(NamedTuple):
     has_plan: bool
     unqualified_names: frozenset[str] = frozenset()
     has_natural_join: bool = False
+    reads_run_files: bool = False
 
 
 def sql_error(reason: str, hint: str = _QUERY_HINT) -> InvalidDocument:
@@ -121,6 +123,7 @@ def validate_sql(
         has_plan=kind == "SELECT",
         unqualified_names=frozenset(names),
         has_natural_join=is_natural,
+        reads_run_files="run_file" in calls,
     )
 
 

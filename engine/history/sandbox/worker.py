@@ -31,12 +31,21 @@ from engine.core.system.limits import limit_memory
 from engine.history.export.manifest import live_paths
 from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.retention.query_days import days_read, placeholder_files, scans_attempts
+from engine.history.sandbox.csv_layout import UnreadableTable
 from engine.history.sandbox.local_times import local_columns
 from engine.history.sandbox.parameters import bind_parameters as bound_values
 from engine.history.sandbox.plan import plan_document
-from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, QueryRequest, read_frame, write_frame
+from engine.history.sandbox.protocol import (
+    REDUCE_QUERY_HINT,
+    ProfileRequest,
+    QueryRequest,
+    TableFile,
+    read_frame,
+    write_frame,
+)
 from engine.history.sandbox.published import PublishedTables, tables_read
 from engine.history.sandbox.result_formats import encode, encode_chunks
+from engine.history.sandbox.table_files import DAMAGED, PROBLEM_MARK
 from engine.history.sandbox.validation import ValidatedQuery, sql_error, validate_sql
 from engine.history.storage.schema import ATTEMPTS, STEPS
 from engine.history.storage.views import COMPUTED, PUBLISHED
@@ -70,8 +79,11 @@ def main() -> None:
         sink.flush()
 
     while (frame := read_frame(source)) is not None:
-        request = msgspec.json.decode(frame, type=QueryRequest)
-        respond(*worker.handle_request(request, partial(respond, {"chunk": True})))
+        request = msgspec.json.decode(frame, type=QueryRequest | ProfileRequest)
+        if isinstance(request, ProfileRequest):
+            respond(*worker.handle_profile(request.file))
+        else:
+            respond(*worker.handle_request(request, partial(respond, {"chunk": True})))
         worker.tables.prepare()
 
 
@@ -124,6 +136,23 @@ class Worker:
             return {"not_ready": str(error)}, b""
         elapsed_ms = (time.monotonic_ns() - begun) / 1e6
         return header | {"tables": sorted(query.tables), "elapsed_ms": elapsed_ms}, payload
+
+    def handle_profile(self, file: TableFile) -> tuple[dict[str, Any], bytes]:
+        """Return the response with a table's profile, or with the reason why there is none."""
+        signal.alarm(self._alarm_s)
+        try:
+            return {}, msgspec.json.encode(self.tables.profile(file))
+        except UnreadableTable as error:
+            reason = str(error)
+        except duckdb.InterruptException:
+            reason = f"reading it took longer than {self._seconds_max:g} s"
+        except OUT_OF_MEMORY:
+            reason = "reading it exceeded the memory limit for queries"
+        except Exception:  # the worker must respond to any error that a file causes
+            reason = DAMAGED
+        finally:
+            signal.alarm(0)
+        return {"problems": [["file", reason, ""]]}, b""
 
     def _run_with_retries(
         self,
@@ -206,6 +235,8 @@ class Worker:
             return sql_error(f"took longer than {self._seconds_max:g} s", REDUCE_QUERY_HINT)
         if isinstance(error, OUT_OF_MEMORY) or "Out of Memory Error" in text:
             return sql_error("exceeded the memory limit for queries", REDUCE_QUERY_HINT)
+        if text.startswith(prefix := f"Invalid Input Error: {PROBLEM_MARK}"):
+            return sql_error(text.removeprefix(prefix), "chronosctl run files JOB lists its files")
         return sql_error(text or type(error).__name__, SEE_SCHEMA)
 
 

@@ -21,7 +21,7 @@ from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
-from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.report import NO_REPORT, AttemptReport, StoredFile
 from engine.state.messages import Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -149,11 +149,19 @@ def file_rows(head: tuple[int, Instant], position: int, event: AttemptEnded) -> 
     """Return a row for each file of an attempt."""
     run, report = event.execution, event.result.report or NO_REPORT
     attempt = run.id, run.job_id, event.job.namespace, event.result.attempt
-    files = (
-        (file.name, file.size_bytes, file.digest or None, file.problem or None)
-        for file in report.files
-    )
+    files = map(_file_columns, report.files)
     return [make_row(head, number, attempt + file) for number, file in enumerate(files, position)]
+
+
+def _file_columns(file: StoredFile) -> Row:
+    table = file.table
+    return (
+        *(file.name, file.size_bytes, file.digest or None, file.problem or None),
+        table.rows if table else None,
+        msgspec.json.encode(table.columns).decode() if table else None,
+        msgspec.json.encode(table.layout).decode() if table and table.layout else None,
+        file.table_problem or None,
+    )
 
 
 def metric_rows(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> list[Row]:

@@ -525,6 +525,10 @@ RUN_FILES: Final = Table(
         Column("size_bytes", "BIGINT", "Size of the file"),
         Column("digest", "VARCHAR", "SHA-256 hash of its content; null if it was withheld"),
         Column("problem", "VARCHAR", "Why the file was withheld; null if it was stored"),
+        Column("row_count", "BIGINT", "Rows of a Parquet or CSV file; null if it was not read"),
+        Column("columns", "JSON", "Its columns: name, type and number of missing values"),
+        Column("csv_layout", "JSON", "Encoding, separator and other options of a CSV file"),
+        Column("table_problem", "VARCHAR", "Why a Parquet or CSV file was not read"),
     ),
 )
 

@@ -140,7 +140,7 @@ ANOMALIES: Final = Table(
         Column(
             "type",
             "VARCHAR",
-            "What is unusual: slowdown, speedup, failures, irregular, outlier or metric",
+            "What is unusual: slowdown, speedup, failures, irregular, outlier, metric or table",
         ),
         *_columns_of(FINDINGS, "state", "first_at", "last_at", "runs", "score", "value", "low"),
         *_columns_of(FINDINGS, "high", "unit", "execution_id", "evidence", "changed_by", "note"),

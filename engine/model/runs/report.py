@@ -11,6 +11,7 @@ from msgspec import field, structs
 
 from engine.core import limits
 from engine.core.value import Value
+from engine.model.runs.tables import TableProfile
 
 OUTPUT_VARIABLE: Final = "CHRONOS_OUTPUT"
 """The environment variable that names the file to which a command appends its values."""
@@ -39,13 +40,16 @@ class LogSummary(Value, frozen=True, kw_only=True):
 class StoredFile(Value, frozen=True, kw_only=True):
     """A file that an attempt has left in `CHRONOS_FILES`. `name` is its path in that folder.
 
-    A file that was withheld has no `digest`, and its `problem` says why.
+    A file that was withheld has no `digest`, and its `problem` says why. A stored Parquet or CSV
+    file has a `table`, or else a `table_problem` that says why it was not read.
     """
 
     name: str
     size_bytes: int
     digest: str = ""
     problem: str = ""
+    table: TableProfile | None = None
+    table_problem: str = ""
 
     def withheld(self, problem: str) -> StoredFile:
         return structs.replace(self, digest="", problem=problem)

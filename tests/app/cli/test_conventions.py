@@ -17,8 +17,8 @@ JOBS = "".join(
     " retry_policy: {max_attempts: 1}, webhook: {url: 'http://127.0.0.1:9/'}}\n"
     for namespace, name in (("default", "a"), ("ops", "a"), ("ops", "b"))
 )
-NOT_LISTS = {"explain", "access who-can", "job groups", "event tail"}
-"""Their help starts with "List", but they show several lists at once, or a stream."""
+NOT_LISTS = {"explain", "access who-can", "job groups", "event tail", "job code", "run files"}
+"""Their help starts with "List", but they show several lists at once, a stream, or a folder."""
 CLUSTER_WIDE = {
     *("access key list", "access policy library", "cluster token list", "cluster worker list"),
     "cluster settings list",

@@ -18,7 +18,7 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.runs.reason import Reason
-from engine.model.runs.report import AttemptReport
+from engine.model.runs.report import AttemptReport, StoredFile
 from engine.model.workflows.workflow import StepStatus
 from engine.state.messages import Accepted, Committed, Event, Rejected
 from engine.state.messages.events import EventsLeft, LeftEvent
@@ -113,7 +113,8 @@ def committed(
     )
 
 
-ONE_METRIC = AttemptReport().with_output_file("rows=12")
+ONE_FILE = StoredFile(name="chart.png", size_bytes=1, digest="a" * 64)
+ONE_METRIC = AttemptReport(files=(ONE_FILE,)).with_output_file("rows=12")
 
 
 def ended(

@@ -10,6 +10,8 @@ CONTENT = f"workers/$worker/attempts/$run/1/content/{DIGEST}"
 CASES = {
     "list_run_files": Case("executions/$run/files"),
     "download_run_file": Case("executions/$run/files/download?name=a", status=404),
+    "preview_run_table": Case("executions/$run/files/table?name=a", status=404),
+    "list_job_results": Case("jobs/$job/results"),
     "upload_code": Case(f"code/default/{DIGEST}?size=1", b"a"),
     "read_code": Case("jobs/$job/code", status=404),
     "download_code": Case("jobs/$job/code/download", status=404),

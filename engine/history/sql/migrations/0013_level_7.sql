@@ -9,5 +9,9 @@ CREATE TABLE run_files (
     name VARCHAR,
     size_bytes BIGINT,
     digest VARCHAR,
-    problem VARCHAR
+    problem VARCHAR,
+    row_count BIGINT,
+    columns JSON,
+    csv_layout JSON,
+    table_problem VARCHAR
 );

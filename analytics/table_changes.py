@@ -1,0 +1,171 @@
+"""Finds lost columns, changed types and columns that became empty in the tables that runs store.
+
+A table is compared with the same table of the run before. A change counts only if the earlier state
+was the usual one, so neither a return to normal nor a table that varies all the time is reported.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final, Literal, NamedTuple
+
+from analytics.findings import QUIET_US, RUNS_TO_RESOLVE, resolved
+from engine.core.ids import ExecutionId, Instant, JobId, finding_id
+from engine.model.finding import Finding, FindingState
+from engine.model.runs.tables import TableProfile, table_name
+
+NAME: Final = "table_change"
+SIGNAL: Final = "table"
+TITLE: Final = "Table change"
+EXPLANATION: Final = (
+    "A stored Parquet or CSV file has lost a column, or a column has another type or no values."
+)
+COMPARED_RUNS: Final = 10
+USUAL_SHARE: Final = 0.8
+RUNS_NEEDED: Final = COMPARED_RUNS + RUNS_TO_RESOLVE
+LISTED_CHANGES: Final = 5
+_INTEGER: Final = re.compile(r"U?(TINY|SMALL|BIG|HUGE)INT|U?INTEGER")
+_FRACTION: Final = re.compile(r"FLOAT|DOUBLE|DECIMAL\(.*\)")
+
+
+class StoredTable(NamedTuple):
+    """A table that a successful run has stored. The run was due at `at_us`."""
+
+    execution_id: ExecutionId
+    at_us: Instant
+    ended_us: Instant
+    file_name: str
+    profile: TableProfile
+
+
+class _Change(NamedTuple):
+    kind: Literal["lost", "type", "empty"]
+    column: str
+    usual_type: str = ""
+
+
+class _Columns:
+    """A table's columns by name, with the kinds of values of those that have any."""
+
+    def __init__(self, table: StoredTable):
+        profile = table.profile
+        self.table = table
+        self.types = {column.name: column.type for column in profile.columns}
+        self.kinds = {
+            column.name: _kind(column.type, is_csv=profile.layout is not None)
+            for column in profile.columns
+            if not profile.is_empty(column)
+        }
+
+
+def table_anomalies(
+    job_id: JobId, tables: Sequence[StoredTable], known: Sequence[Finding], now_us: Instant
+) -> Iterator[Finding]:
+    """Yield an anomaly for each run whose changes persist, and resolve the `known` ones that ended.
+
+    `tables` are in the order in which their runs ended.
+    """
+    series = defaultdict[str, dict[ExecutionId, _Columns]](dict)
+    for table in tables:
+        series[table_name(table.file_name)].setdefault(table.execution_id, _Columns(table))
+    by_run = defaultdict[ExecutionId, list[tuple[StoredTable, str]]](list)
+    for runs in series.values():
+        for table, text in _lasting_changes([*runs.values()], now_us):
+            by_run[table.execution_id].append((table, text))
+    current = [_finding(job_id, changes) for changes in by_run.values()]
+    current_runs = {finding.first_us for finding in current}
+    for finding in known:
+        if finding.state is not FindingState.RESOLVED and finding.first_us not in current_runs:
+            yield resolved(finding, "the columns are as before, or have stayed as they are now")
+    yield from current
+
+
+def _lasting_changes(runs: list[_Columns], now_us: Instant) -> Iterator[tuple[StoredTable, str]]:
+    """Yield the recent changes of one table that no later run has undone, in words."""
+    for index in range(max(1, len(runs) - RUNS_TO_RESOLVE), len(runs)):
+        now, later = runs[index], runs[index + 1 :]
+        if now.table.ended_us < now_us - QUIET_US:
+            continue
+        for change in _changes(runs[max(0, index - COMPARED_RUNS) : index], now):
+            if not any(_is_undone(change, columns) for columns in later):
+                yield now.table, _in_words(change, now)
+
+
+def _changes(earlier: list[_Columns], now: _Columns) -> Iterator[_Change]:
+    # A table without rows is a drop of the metric. It has names, but no values to compare.
+    filled = [columns for columns in earlier if columns.table.profile.rows]
+    for name in earlier[-1].types:
+        if name not in now.types and _is_usual([name in each.types for each in earlier]):
+            yield _Change("lost", name)
+    if not (filled and now.table.profile.rows):
+        return
+    for name, kind in filled[-1].kinds.items():
+        if name not in now.types:
+            continue
+        if name not in now.kinds:
+            if _is_usual([name in each.kinds for each in filled if name in each.types]):
+                yield _Change("empty", name)
+        elif now.kinds[name] != kind and _is_usual(
+            [each.kinds[name] == kind for each in filled if name in each.kinds]
+        ):
+            yield _Change("type", name, filled[-1].types[name])
+
+
+def _is_usual(held: list[bool]) -> bool:
+    return sum(held) >= USUAL_SHARE * len(held)
+
+
+def _is_undone(change: _Change, later: _Columns) -> bool:
+    if change.kind == "lost":
+        return change.column in later.types
+    if change.kind == "empty":
+        return change.column in later.kinds
+    is_csv = later.table.profile.layout is not None
+    return later.kinds.get(change.column) == _kind(change.usual_type, is_csv=is_csv)
+
+
+def _kind(column_type: str, *, is_csv: bool) -> str:
+    """Return a name for the types that a reader can treat alike.
+
+    In a CSV file, decimals look like whole numbers on a day on which all of them are whole.
+    """
+    if _FRACTION.fullmatch(column_type):
+        return "number"
+    if _INTEGER.fullmatch(column_type):
+        return "number" if is_csv else "integer"
+    return re.sub(r"^TIMESTAMP_\w+", "TIMESTAMP", column_type)
+
+
+def _in_words(change: _Change, now: _Columns) -> str:
+    column, file = change.column[:80], now.table.file_name
+    if change.kind == "lost":
+        return f"{file} has lost the column {column}"
+    if change.kind == "empty":
+        return f"the column {column} of {file} is empty"
+    before, after = change.usual_type[:80], now.types[change.column][:80]
+    return f"the column {column} of {file} has changed from {before} to {after}"
+
+
+def _finding(job_id: JobId, changes: list[tuple[StoredTable, str]]) -> Finding:
+    run = changes[0][0]
+    texts = [text for _, text in changes[:LISTED_CHANGES]]
+    if len(changes) > LISTED_CHANGES:
+        texts.append(f"and {len(changes) - LISTED_CHANGES} more")
+    return Finding(
+        id=finding_id(job_id, NAME, run.execution_id),
+        job_id=job_id,
+        detector=NAME,
+        signal=SIGNAL,
+        first_us=run.at_us,
+        last_us=run.at_us,
+        runs=1,
+        score=1.0 + len(changes),
+        value=len(changes),
+        low=0,
+        high=0,
+        unit="columns",
+        execution_id=run.execution_id,
+        evidence="; ".join(texts),
+    )

@@ -1,0 +1,71 @@
+"""Examines the tables that runs have stored, including those of manual runs and repairs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+import duckdb
+import msgspec
+
+from analytics.anomaly_groups import by_job
+from analytics.findings import QUIET_US
+from analytics.table_changes import NAME, RUNS_NEEDED, StoredTable, table_anomalies
+from engine.core.ids import Instant, JobId
+from engine.history.export.exporter import export_progress
+from engine.history.export.manifest import live_paths
+from engine.history.export.reader import Rows, SegmentReader
+from engine.history.storage.sqlfiles import sql
+from engine.model.finding import Finding, FindingState
+from engine.model.runs.tables import TableProfile
+
+JOBS_PER_READ: Final = 20
+_JOBS_WITH_NEW_TABLES: Final = """
+SELECT DISTINCT job_id FROM run_files
+WHERE raft_index > $after AND recorded_at > make_timestamp($since) AND row_count IS NOT NULL
+"""
+
+
+class TableScanner(SegmentReader):
+    """Finds the anomalies of the tables that were exported since its last scan."""
+
+    def __init__(self, export_dir: Path):
+        super().__init__(export_dir)
+        self._index = 0
+
+    def scan(self, now_us: Instant) -> Iterator[Finding]:
+        """Yield new anomalies, and those that have changed or ended."""
+        index, _ = export_progress(self._export_dir)
+        if index == self._index or not live_paths(self._export_dir, "run_files"):
+            return
+        after = self._index if self._index < index else 0  # setting the time back rewinds it
+        rows = self._fetch(_JOBS_WITH_NEW_TABLES, after=after, since=now_us - QUIET_US)
+        still_open = by_job(
+            finding
+            for finding in self.findings()
+            if finding.detector == NAME and finding.state is not FindingState.RESOLVED
+        )
+        jobs = sorted({job for (job,) in rows} | still_open.keys())
+        for start in range(0, len(jobs), JOBS_PER_READ):
+            tables = self._tables(batch := jobs[start : start + JOBS_PER_READ])
+            for job in batch:
+                yield from table_anomalies(job, tables[job], still_open.get(job, ()), now_us)
+        self._index = index
+
+    def _tables(self, jobs: list[JobId]) -> dict[JobId, list[StoredTable]]:
+        tables = defaultdict[JobId, list[StoredTable]](list)
+        for job, run, at_us, ended_us, name, text in self._fetch(
+            sql("stored_tables"), jobs=jobs, most=RUNS_NEEDED
+        ):
+            profile = msgspec.json.decode(text, type=TableProfile)
+            tables[job].append(StoredTable(run, at_us, ended_us, name, profile))
+        return tables
+
+    def _fetch(self, query: str, **values: Any) -> Rows:
+        def fetch_rows(db: duckdb.DuckDBPyConnection) -> Rows:
+            self._create_view(db, "run_files")
+            return db.execute(query, values).fetchall()
+
+        return self._query(fetch_rows)

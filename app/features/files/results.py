@@ -1,0 +1,87 @@
+"""Finds the current result of each of a job's periods, and its files."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import date
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from engine.core import limits
+from engine.core.clock import FOREVER_US
+from engine.core.ids import ExecutionId, Instant
+from engine.history.queries.run_files import RunFile, files_of
+from engine.history.queries.work import read_work
+from engine.history.readable import Readable
+from engine.model.jobs.job import Job
+from engine.model.runs.context import Trigger
+from engine.model.runs.work import WorkRecord
+
+
+class Result(NamedTuple):
+    """The run that stands for a period: its latest success, or else its latest run.
+
+    `start_us` is the start of the period, or the fire time if the job has no `covers`.
+    """
+
+    execution_id: ExecutionId
+    date: date
+    fire_us: Instant
+    start_us: Instant
+    succeeded: bool
+
+
+def current_results(
+    history: Readable, job: Job, most: int = limits.SQL_FILE_RUNS.maximum
+) -> list[Result]:
+    """Return the results among a job's latest `most` pieces of work, newest first."""
+    everything = {job.id: (0, FOREVER_US)}
+    works = read_work(history, everything, whole=everything, with_steps=True, most=most)
+    results = []
+    for same_period in _by_period(job, [work for work in works if not work.is_range]):
+        work = max(same_period, key=lambda each: (each.has_result, each.decided_index))
+        period = job.dates.period_of(work.fire_us, work.original_us)
+        day = job.dates.date_of(work.fire_us, work.original_us)
+        start_us = period.start_us if period else work.fire_us
+        results.append(Result(work.run, day, work.fire_us, start_us, work.has_result))
+    return sorted(results, key=lambda result: result.start_us, reverse=True)
+
+
+def _by_period(job: Job, works: Iterable[WorkRecord]) -> Iterable[list[WorkRecord]]:
+    """Group the pieces of work that replace each other's results."""
+    periods = defaultdict[Instant, list[WorkRecord]](list)
+    days = defaultdict[date, list[WorkRecord]](list)
+    for work in works:
+        if period := job.dates.period_of(work.fire_us, work.original_us):
+            periods[period.start_us].append(work)
+        else:
+            days[job.dates.date_of(work.fire_us)].append(work)
+    yield from periods.values()
+    # Without `covers`, a run by hand redoes its day, unless the day has several other runs.
+    for same_day in days.values():
+        if sum(work.cause is not Trigger.MANUAL for work in same_day) <= 1:
+            yield same_day
+        else:
+            yield from ([work] for work in same_day)
+
+
+def files_named(
+    history: Readable, results: Sequence[Result], pattern: str
+) -> list[tuple[Result, RunFile]]:
+    """Return the files of some results that have a name, in the order of the results.
+
+    The name may have the wildcards `*` and `?`. In a workflow, it may leave out the step's folder.
+    """
+    by_run = {result.execution_id: result for result in results}
+    suffix = re.split(r"[*?/]", pattern)[-1]
+    pattern = pattern.replace("[", "[[]")
+    exact, in_steps = list[tuple[Result, RunFile]](), list[tuple[Result, RunFile]]()
+    for found in files_of(history, {run: run for run in by_run}, suffix):
+        run, _, path = found.path.partition("/")
+        if fnmatchcase(path, pattern):
+            exact.append((by_run[run], found._replace(path=path)))
+        elif fnmatchcase(found.file.name, pattern):
+            in_steps.append((by_run[run], found._replace(path=path)))
+    return sorted(exact or in_steps, key=lambda pair: pair[0].start_us, reverse=True)

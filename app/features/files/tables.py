@@ -1,0 +1,154 @@
+"""Hands stored tables to the SQL sandbox, which is the only place where a node reads them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import Final
+
+from msgspec import structs
+
+from app.api.job_lookup import find_job
+from app.api.problems import Refusal
+from app.features.files.copier import ContentCopier
+from app.features.files.results import Result, current_results, files_named
+from app.node.context import NodeContext
+from app.node.services import Services
+from engine.core import limits
+from engine.core.errors import ChronosError, InvalidDocument, Problem
+from engine.files.store import Area, ContentId
+from engine.history.queries.run_files import RunFile, files_of
+from engine.history.sandbox.pool import QueryContext, SqlQueryResult
+from engine.history.sandbox.protocol import FileSeries, TableFile
+from engine.model.jobs.job import Job
+from engine.model.runs.tables import table_format
+from engine.model.workflows.workflow import is_step, workflow_id
+from engine.timing.periods import Covers
+
+FETCH_S: Final = 10.0
+HISTORY_WAIT_S: Final = 2.0
+NAMES_SHOWN: Final = 10
+_NO_TABLE: Final = "is no table, because its name does not end in .parquet, .csv, .tsv or .csv.gz"
+
+
+def preview_table(services: Services, found: RunFile, rows: int) -> SqlQueryResult:
+    """Return the first rows of a stored table. This blocks.
+
+    Raises:
+        InvalidDocument: the file is no table, cannot be read, or is gone.
+    """
+    if table_format(found.path) is None:
+        raise InvalidDocument([Problem("name", f"{found.path} {_NO_TABLE}", "download it instead")])
+    files = _table_files(services.context, [(found, {})])
+    context = QueryContext(find_files=lambda job, name: FileSeries(job=job, name=name, files=files))
+    try:
+        return services.sandbox.query("FROM run_file('run', 'file')", rows, context=context)
+    except InvalidDocument as error:
+        reason = error.problems[0].reason
+        raise InvalidDocument([Problem("name", reason, "download it instead")]) from error
+
+
+def find_series(services: Services, ref: str, name: str) -> FileSeries:
+    """Return the files that `run_file(ref, name)` reads for a caller. This blocks."""
+    try:
+        job, path = find_job(services, ref), name
+        if is_step(job.id):
+            job, path = (
+                find_job(services, workflow_id(job.id)),
+                f"{job.id.partition('.')[2]}/{name}",
+            )
+        files = _table_files(services.context, _labelled_files(services, job, path))
+    except (Refusal, InvalidDocument) as error:
+        return FileSeries(job=ref, name=name, problem=_in_words(error))
+    return FileSeries(job=ref, name=name, files=files)
+
+
+def _in_words(error: Refusal | InvalidDocument) -> str:
+    hints = [problem.hint for problem in error.problems if problem.hint]
+    reason = error.problems[0].reason if isinstance(error, InvalidDocument) else str(error)
+    return "; ".join([reason, *hints[:1]])
+
+
+def _labelled_files(
+    services: Services, job: Job, name: str
+) -> list[tuple[RunFile, dict[str, str]]]:
+    if job.namespace not in services.team:
+        raise _problem(f"reading the files of {job.name} needs execution:read in {job.namespace}")
+    history = services.history
+    history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
+    results = current_results(history, job, limits.SQL_FILE_RUNS.maximum + 1)
+    limits.SQL_FILE_RUNS.check(len(results), "sql")
+    results = [result for result in results if result.succeeded]
+    matches = [pair for pair in files_named(history, results, name) if table_format(pair[1].path)]
+    if not matches:
+        latest = files_of(history, {"": results[0].execution_id}) if results else []
+        tables = [found.path for found in latest if table_format(found.path)][:NAMES_SHOWN]
+        hint = f"the latest one has {', '.join(tables)}" if tables else ""
+        raise _problem(f"no successful run of {job.name} has a Parquet or CSV file {name}", hint)
+    _check_one_step(matches, name)
+    has_times = job.spec.covers in (None, Covers.PREVIOUS_HOUR)
+    return [(found, _labels(result, has_times=has_times)) for result, found in matches]
+
+
+def _check_one_step(matches: Sequence[tuple[Result, RunFile]], name: str) -> None:
+    """Refuse a name without a step if several steps of one run have it, as it would mix tables."""
+    steps: dict[str, str] = {}
+    for result, found in matches if "/" not in name else ():
+        step = found.path.partition("/")[0] if found.path != found.file.name else ""
+        if (other := steps.setdefault(result.execution_id, step)) != step:
+            raise _problem(f"the steps {other} and {step} both have {name}", f"use {step}/{name}")
+
+
+def _problem(reason: str, hint: str = "") -> InvalidDocument:
+    return InvalidDocument([Problem("sql", reason, hint)])
+
+
+def _labels(result: Result, *, has_times: bool) -> dict[str, str]:
+    labels = {"run_date": str(result.date)}
+    if has_times:
+        start = datetime.fromtimestamp(result.start_us // 1_000_000, UTC)
+        labels["run_time"] = f"{start:%Y-%m-%d %H:%M:%S}"
+    return labels
+
+
+def _table_files(
+    node: NodeContext, labelled: Sequence[tuple[RunFile, dict[str, str]]]
+) -> list[TableFile]:
+    """Return files as the sandbox takes them, after fetching those that this node lacks."""
+    store = node.dispatch.contents
+
+    def is_here(found: RunFile) -> bool:
+        return store.has(content_of(found), found.file.size_bytes)
+
+    lacking = [found for found, _ in labelled if found.file.digest and not is_here(found)]
+    if lacking:
+        asyncio.run(_fetch(node, lacking))
+    gone = {content_of(found) for found in lacking if not is_here(found)}
+    files = []
+    for found, labels in labelled:
+        file = TableFile(path="", name=found.path, table=found.file.table, labels=labels)
+        if found.file.problem:
+            problem = f"{file.subject} was not stored, because {found.file.problem}"
+            files.append(structs.replace(file, problem=problem))
+        elif content_of(found) in gone:
+            problem = f"{file.subject} has been deleted, or is only on a node that is down"
+            files.append(structs.replace(file, problem=problem))
+        else:
+            files.append(structs.replace(file, path=str(store.path(content_of(found)).absolute())))
+    return files
+
+
+def content_of(found: RunFile) -> ContentId:
+    """Return the ID of a stored file's content."""
+    return ContentId(Area.FILES, found.namespace, found.file.digest)
+
+
+async def _fetch(node: NodeContext, lacking: Iterable[RunFile]) -> None:
+    copier = node.get(ContentCopier)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(FETCH_S):
+            for found in lacking:
+                with suppress(ChronosError):  # only a query that needs this file fails
+                    await copier.fetch(content_of(found), found.file.size_bytes)

@@ -1,0 +1,201 @@
+"""Reads the Parquet and CSV files of runs in a query's database."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final, NamedTuple
+
+import duckdb
+from msgspec import structs
+
+from engine.core import limits
+from engine.history.sandbox.csv_layout import (
+    ALL_ROWS,
+    NOT_UNICODE,
+    SAMPLE_ROWS,
+    UNEVEN_ROWS,
+    UnreadableTable,
+    find_layout,
+)
+from engine.history.sandbox.protocol import LABEL_TYPES, FileSeries, TableFile
+from engine.history.sandbox.query_files import QueryFiles
+from engine.model.parameter import quote_literal
+from engine.model.runs.tables import CsvLayout, TableColumn, TableProfile
+
+PROBLEM_MARK: Final = "run_file: "
+"""Precedes the problem with a call of `run_file` in DuckDB's error."""
+NOT_CONSTANT: Final = (
+    "run_file takes a job and the name of a file, each as text in single quotes or as a parameter"
+)
+DAMAGED: Final = "it is damaged, or has a form that is not supported"
+_CAUSES: Final = {
+    "magic bytes": "it is not a Parquet file, or is incomplete",
+    "too small to be a Parquet file": "it is not a Parquet file, or is incomplete",
+    "Invalid unicode": NOT_UNICODE,
+    "Expected Number of Columns": UNEVEN_ROWS,
+    "unterminated quote": "a quoted value has no end",
+    "Error when sniffing file": "its rows have no common separator and number of columns",
+}
+"""DuckDB's own messages are long, and quote the file."""
+
+
+class _Shape(NamedTuple):
+    """What files must have in common to be read by one call: the layout, names and types."""
+
+    layout: CsvLayout | None
+    columns: tuple[tuple[str, str], ...]
+    empty_columns: frozenset[str] = frozenset()
+
+
+def profile(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableFile) -> TableProfile:
+    """Count the rows of a table, and the missing values of each column.
+
+    Raises:
+        UnreadableTable: the file is no table, or has too many columns.
+    """
+    name = files.add_table(file)
+    try:
+        try:
+            return _count(cursor, name, _find_shape(cursor, files, name, SAMPLE_ROWS))
+        except duckdb.ConversionException:  # a value after the sample has another type
+            return _count(cursor, name, _find_shape(cursor, files, name, ALL_ROWS))
+    except (duckdb.InvalidInputException, duckdb.ConversionException, duckdb.IOException) as error:
+        raise UnreadableTable(_cause(error)) from error
+
+
+def _cause(error: duckdb.Error) -> str:
+    known = (cause for text, cause in _CAUSES.items() if text in str(error))
+    return next(known, DAMAGED)
+
+
+def _find_shape(
+    cursor: duckdb.DuckDBPyConnection, files: QueryFiles, name: str, sample_rows: int
+) -> _Shape:
+    if name.endswith(".parquet"):
+        table = cursor.sql(f"FROM read_parquet({quote_literal(name)}, hive_partitioning = false)")
+        return _Shape(None, tuple(zip(table.columns, map(str, table.types), strict=True)))
+    layout, columns = find_layout(cursor, files, name, sample_rows)
+    return _Shape(layout, tuple((column.name, column.type) for column in columns))
+
+
+def _count(cursor: duckdb.DuckDBPyConnection, name: str, shape: _Shape) -> TableProfile:
+    if len(shape.columns) > limits.WATCHED_COLUMNS.maximum:
+        raise UnreadableTable(f"it {limits.WATCHED_COLUMNS.reason}")
+    counts = ", ".join(_count_of_values(*column) for column in shape.columns)
+    query = f"SELECT count(*), {counts} FROM ({_select([name], shape, (), ())})"  # noqa: S608  # names are quoted
+    ((rows, *values),) = cursor.execute(query).fetchall()
+    columns = (
+        TableColumn(name=column, type=kind, missing=rows - count)
+        for (column, kind), count in zip(shape.columns, values, strict=True)
+    )
+    return TableProfile(rows=rows, columns=tuple(columns), layout=shape.layout)
+
+
+def _count_of_values(column: str, kind: str) -> str:
+    name = _quoted(column)
+    return f"count({name})" + (f" FILTER (NOT isnan({name}))" * (kind in ("FLOAT", "DOUBLE")))
+
+
+def create_run_file(
+    cursor: duckdb.DuckDBPyConnection, files: QueryFiles, calls: Sequence[FileSeries]
+) -> None:
+    """Define the table function `run_file` for the arguments with which a query calls it.
+
+    A problem is raised only when its call is bound, since the call may be in a comment.
+    """
+    cases = ["WHEN false THEN ''"]
+    for number, series in enumerate(calls):
+        try:
+            view = f"run_file_{number}"
+            cursor.execute(f"CREATE VIEW {view} AS {_select_series(cursor, files, series)}")
+            table = quote_literal(view)
+        except UnreadableTable as problem:
+            table = _error(str(problem))
+        job, name = quote_literal(series.job), quote_literal(series.name)
+        cases.append(f"WHEN job = {job} AND name = {name} THEN {table}")
+    chosen = f"CASE {' '.join(cases)} ELSE {_error(NOT_CONSTANT)} END"
+    cursor.execute(f"CREATE MACRO run_file(job, name) AS TABLE FROM query_table({chosen})")
+
+
+def _error(problem: str) -> str:
+    return f"error({quote_literal(PROBLEM_MARK + problem)})"
+
+
+def _select_series(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, series: FileSeries) -> str:
+    """Return the query for the rows of all files, with their columns matched by name.
+
+    Files of one shape are read by one call, which opens only those whose labels pass the filters.
+    """
+    if series.problem:
+        raise UnreadableTable(series.problem)
+    groups, absent = defaultdict[_Shape, list[str]](list), list[str]()
+    for file in series.files:
+        if file.problem:
+            absent.append(files.add_table(file))
+        else:
+            try:
+                groups[_shape_of(cursor, files, file)].append(files.add_table(file))
+            except UnreadableTable as cause:
+                problem = f"{file.subject} cannot be read, because {cause}"
+                absent.append(files.add_table(structs.replace(file, problem=problem)))
+    if not groups:
+        raise UnreadableTable(files.problem_of(absent[0]))
+    next(iter(groups.values())).extend(absent)  # opening one of these reports its problem
+    typed = {
+        column.lower()
+        for shape in groups
+        for column, _ in shape.columns
+        if column not in shape.empty_columns
+    }
+    selects = []
+    for shape, names in groups.items():
+        # An empty column would turn the numbers of other days into text.
+        untyped = [column for column in shape.empty_columns if column.lower() in typed]
+        selects.append(f"({_select(names, shape, series.files[0].labels, untyped)})")
+    return " UNION ALL BY NAME ".join(selects)
+
+
+def _shape_of(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableFile) -> _Shape:
+    if table := file.table:
+        columns = tuple((column.name, column.type) for column in table.columns)
+        empty = frozenset(column.name for column in table.columns if table.is_empty(column))
+        return _Shape(table.layout, columns, empty)
+    try:
+        return _find_shape(cursor, files, files.add_table(file), SAMPLE_ROWS)
+    except (duckdb.InvalidInputException, duckdb.IOException) as error:
+        raise UnreadableTable(_cause(error)) from error
+
+
+def _select(
+    names: Iterable[str], shape: _Shape, labels: Collection[str], left_out: Collection[str]
+) -> str:
+    """Return the query for files of one shape. A label replaces a column of the same name."""
+    types = ", ".join(f"'{label}': {LABEL_TYPES[label]}" for label in labels)
+    options = f"hive_types = {{{types}}}" if labels else "hive_partitioning = false"
+    paths = ", ".join(map(quote_literal, names))
+    columns = [column for column, _ in shape.columns]
+    source = f"read_parquet([{paths}], {options})"
+    if shape.layout is not None:
+        source = f"read_csv([{paths}], {options}, {_csv_options(shape.layout, shape.columns)})"
+        if len(columns) > 1:  # spreadsheets save an empty row as a line of separators
+            source += " WHERE " + " OR ".join(f"{_quoted(name)} IS NOT NULL" for name in columns)
+    selected = (name for name in columns if name not in left_out and name.lower() not in labels)
+    return f"SELECT {', '.join([*labels, *map(_quoted, selected)])} FROM {source}"  # noqa: S608  # names are quoted
+
+
+def _csv_options(layout: CsvLayout, columns: Sequence[tuple[str, str]]) -> str:
+    given = {option: value for option, value in structs.asdict(layout).items() if value != ""}
+    options = ", ".join(f"{option} = {_literal(value)}" for option, value in given.items())
+    types = ", ".join(f"{quote_literal(name)}: {quote_literal(kind)}" for name, kind in columns)
+    return f"{options}, auto_detect = false, columns = {{{types}}}"
+
+
+def _literal(value: str | int | tuple[str, ...]) -> str:
+    if isinstance(value, tuple):
+        return f"[{', '.join(map(quote_literal, value))}]"
+    return quote_literal(value) if isinstance(value, str) else str(value)
+
+
+def _quoted(identifier: str) -> str:
+    return '"' + identifier.replace('"', '""') + '"'

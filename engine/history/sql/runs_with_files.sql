@@ -1,0 +1,3 @@
+-- Those of the runs $ids whose last attempt has left files.
+SELECT DISTINCT id FROM run_files JOIN executions ON id = execution_id AND attempt = attempts
+WHERE execution_id IN (SELECT unnest($ids::VARCHAR[]))
