@@ -6,7 +6,7 @@ from tests.features.files.test_cluster import day, job, workflow
 from tests.kit.cluster import HTTP, wait_for
 from tests.kit.projects import Project, nodes_with_commands
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+pytestmark = [pytest.mark.analytics, pytest.mark.cluster, pytest.mark.slow]
 
 DAILY = {"schedule": "0 0 * * *", "covers": "previous-day", "code": "."}
 STORE = 'cp orders.csv "$CHRONOS_FILES/orders-$CHRONOS_DATE.csv"; test ! -e fail'
