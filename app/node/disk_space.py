@@ -15,6 +15,7 @@ from pydantic import ByteSize
 
 from app.config.node import Config
 from engine.core.clock import SystemClock
+from engine.files.store import Area, ContentStore
 from engine.logs.eviction import delete_oldest
 from engine.logs.space import NOTHING, Disk, Space
 from engine.logs.store import FOLDER, LogFile, LogId, LogStore
@@ -95,17 +96,33 @@ def archive_logs(store: LogStore, view: View, most: int | None = None) -> None:
         log.warning("logs could not be archived", error=str(error))
 
 
-def free_full_disk(store: LogStore, view: View) -> None:
-    """Make room for a node that cannot write. Only a running one can tell which logs are held."""
-    if not store.is_in_use or store.has_space():
+def free_full_disk(store: LogStore, contents: ContentStore, view: View) -> None:
+    """Make room for a node that cannot write. Only a running one can tell what is held."""
+    if not (store.is_in_use or contents.is_in_use) or store.has_space():
         return
+    if not view.resources(HOLD):
+        _delete_oldest_files(contents, store.shortage())
     archive_logs(store, view, ARCHIVED_AT_START_MAX)
     if store.has_space():
         return
     if view.resources(HOLD):
-        log.error("the disk is full, and no logs are deleted because of legal holds")
+        log.error("the disk is full, and no logs or files are deleted because of legal holds")
         return
     _delete_oldest(store, view, store.shortage())
+
+
+def _delete_oldest_files(contents: ContentStore, shortage: Space) -> None:
+    """Delete files of runs, which go before the logs because they are larger and fewer."""
+    chosen = []
+    for entry in (entry for page in contents.pages() for entry in page):
+        if shortage == NOTHING:
+            break
+        if entry.id.area is Area.FILES:
+            chosen.append(entry)
+            shortage = shortage.minus(entry.space)
+    contents.delete(chosen)
+    if chosen:
+        log.warning("oldest files deleted for lack of space", count=len(chosen))
 
 
 def _delete_oldest(store: LogStore, view: View, shortage: Space) -> None:
@@ -117,8 +134,10 @@ def free_full_disk_at_start(config: Config) -> None:
     """Make room for a node that is about to start, without writing anything else."""
     data_dir = config.cluster.data_dir
     store = LogStore(data_dir / FOLDER, SystemClock(), disk_bytes_max=config.history.logs.disk_max)
+    contents = ContentStore(data_dir, SystemClock())
+    store.other_space = contents.used
     with suppress(OSError):  # the start then reports what is wrong with the disk
-        if store.is_in_use and not store.has_space():
+        if (store.is_in_use or contents.is_in_use) and not store.has_space():
             replica = Replica(watermark=lambda: 1 << 62, on_gap=lambda *_: None)
             replay_log(data_dir / "raft", replica)
-            free_full_disk(store, replica.view)
+            free_full_disk(store, contents, replica.view)

@@ -12,7 +12,7 @@ import structlog
 from app.features.files.references import code_of_runs, current_code, require_history, runs_with
 from app.features.logs.recorded_runs import held_runs_among
 from app.node.context import NodeContext
-from engine.core.clock import MINUTE_US
+from engine.core.clock import FOREVER_US, MINUTE_US
 from engine.core.ids import Instant
 from engine.files.store import Area, Entry
 from engine.logs.space import NOTHING, Space
@@ -60,9 +60,12 @@ def _deletable(node: NodeContext) -> Iterator[Entry]:
             runs = runs_with(node.history, [each.id for each in page if each.id.area is Area.FILES])
             held = held_runs_among(node, (LogId(run, 1) for ids in runs.values() for run in ids))
             needed |= {content for content, ids in runs.items() if not held.isdisjoint(ids)}
+        new = [each.id for each in page if each.used_us >= before_us]
+        recorded = runs_with(node.history, new) if new else {}
         for entry in page:
-            is_old = entry.used_us < min(before_us, needed_since.get(entry.id.namespace, before_us))
-            if is_old and entry.id not in needed:
+            awaits_reference = entry.used_us >= before_us and entry.id not in recorded
+            may_be_read = entry.used_us >= needed_since.get(entry.id.namespace, FOREVER_US)
+            if not (awaits_reference or may_be_read or entry.id in needed):
                 yield entry
 
 
