@@ -14,9 +14,11 @@ from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import LaterRun
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.run_files import step_runs
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
-from engine.history.readable import Readable
+from engine.history.readable import Readable, fetch_all
+from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import WORKFLOW, Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.sealed import shown_inputs
@@ -140,6 +142,7 @@ class PastRun:
 
     def __init__(self, history: Readable, queries: Queries, job: Job, row: Mapping[str, Any]):
         self.id: ExecutionId = row["id"]
+        self._history = history
         records = records_of(history, self.id)
         self.row, self.start, self.steps = row, records.start, steps_of(history, self.id)
         self.work = PastWork(self.steps, records)
@@ -152,6 +155,15 @@ class PastRun:
             self.graph = Graph(WorkflowSteps.model_validate(options))
             self.code = version["config"].get("code", {}).get("digest", "")
             self.guarantee, self.has_definition = version["config"]["guarantee"], True
+
+    def code_of_called_jobs(self) -> dict[str, set[str]]:
+        """Return, for the steps that have run other jobs, the hashes of those jobs' code."""
+        runs = step_runs(self._history, self.id, self.row["replay_of"] or "")
+        nodes = {run.execution_id: run.node for run in runs if run.is_success}
+        code = defaultdict[str, set[str]](set)
+        for run, digest in fetch_all(self._history, sql("code_of_step_runs"), {"ids": [*nodes]}):
+            code[nodes[run]].add(digest)
+        return code
 
     def redact_inputs(self, names: Collection[str]) -> None:
         """Forget the sensitive parts of some inputs, so that they equal no real value."""

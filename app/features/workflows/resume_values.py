@@ -13,12 +13,13 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId
 from engine.model.expressions.errors import ExpressionError, OverBudget
 from engine.model.expressions.expression import Work, evaluate
-from engine.model.jobs.job import Job
+from engine.model.jobs.job import COMMAND, Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.inputs import resolve_expressions
 from engine.model.workflows.checkpoint import NO_ENTRY, entry_keys, entry_path
 from engine.model.workflows.step_changes import RunValues, changed_value, paths_in
-from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of
+from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, job_run_by
+from engine.model.workflows.workflow_document import SCRIPT
 from engine.scheduler.run_values import completed_context, previous_fire_time, variables_of
 from engine.scheduler.step_values import StepValues
 from engine.state.view import View
@@ -34,7 +35,7 @@ class ResumeValues:
         earlier: what the finished run gave its steps.
         now: what a run with `context` would give them, if it had the finished run's ID.
         with_new_id: the variables of `now` with another `run.id`.
-        has_new_code: whether the workflow's code is not the one that the finished run had.
+        with_new_code: the steps whose code is not the one that the finished run had.
     """
 
     def __init__(self, view: View, job: Job, past: PastRun, context: RunContext):
@@ -42,7 +43,7 @@ class ResumeValues:
         self.earlier = RunValues(past.graph, earlier_values(view, job, past))
         self.now = RunValues(graph_of(job), self._new_values(past.id))
         self.with_new_id = self._new_values(_NEW_RUN)
-        self.has_new_code = past.code != (job.spec.code.digest if job.spec.code else "")
+        self.with_new_code = _steps_with_new_code(view, job, past)
 
     def _new_values(self, run: ExecutionId) -> dict[str, Any]:
         context = self._context
@@ -77,6 +78,21 @@ class ResumeValues:
         written = self.now.graph.nodes[node].config.get("inputs", {})
         inputs = _resolved(self._job, written, entry)
         return structs.replace(earlier, work=work, inputs=inputs, first_run="")
+
+
+def _steps_with_new_code(view: View, job: Job, past: PastRun) -> set[str]:
+    nodes, changed = graph_of(job).nodes, set[str]()
+    if past.code != (job.spec.code.digest if job.spec.code else ""):
+        changed = {name for name, node in nodes.items() if node.type in (SCRIPT, COMMAND)}
+    called = {
+        name: other.spec.code.digest
+        for name in nodes
+        if (other := view.job(job_run_by(job.spec, name))) and other.spec.code
+    }
+    earlier = past.code_of_called_jobs() if called else {}
+    return changed | {
+        name for name, digest in called.items() if earlier.get(name, set()) - {digest}
+    }
 
 
 def earlier_values(view: View, job: Job, past: PastRun) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection
 
 from app.features.workflows.past_work import PastWork
 from app.features.workflows.resume_values import ResumeValues
-from engine.model.jobs.job import COMMAND, Job
+from engine.model.jobs.job import Job
 from engine.model.runs.inputs import request_expressions
 from engine.model.workflows.checkpoint import NO_ENTRY
 from engine.model.workflows.repeats import Repeats, computed_steps
@@ -21,7 +21,6 @@ from engine.model.workflows.step_changes import (
     structure_change,
 )
 from engine.model.workflows.workflow import graph_of, job_run_by
-from engine.model.workflows.workflow_document import SCRIPT
 from engine.state.view import View
 
 
@@ -65,7 +64,7 @@ class StepChanges:
             return ""
         if not has_same_request(earlier.graph.nodes[name], now.graph.nodes[name]):
             return "its definition has changed"
-        if self._values.has_new_code and now.graph.nodes[name].type in (SCRIPT, COMMAND):
+        if name in self._values.with_new_code:
             return "its code has changed"
         keeps_entries = NO_ENTRY not in work.outputs[name] and ("index",) not in self._paths[name]
         return "" if keeps_entries or has_same_list(name, earlier, now) else "its list has changed"

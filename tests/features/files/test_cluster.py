@@ -250,6 +250,26 @@ def test_a_repair_reuses_a_step_and_its_files_only_while_the_code_is_the_same(pr
     ]
 
 
+def test_a_repair_repeats_a_step_whose_job_has_new_code(project, tmp_path):
+    project.write({"lib/price": "100", "own/note": ""})
+    steps = {
+        "load": {"type": "job", "config": {"job": "priced"}},
+        "publish": f"({SHOW_UPSTREAM}) >> {tmp_path}/seen; false",
+    }
+    project.apply(
+        job("priced", f'echo >> {tmp_path}/loads; cp price "$CHRONOS_FILES"', code="lib"),
+        workflow("calling", "load>publish", **steps) | {"code": "own"},
+    )
+    project.run("calling")
+    project.repair("calling")
+    project.write({"lib/price": "119"})
+    project.apply()
+    assert "its code has changed" in project.try_ctl("repair", "calling", "--yes").output
+    project.repair("calling", "--force")
+    assert (tmp_path / "seen").read_text().split() == [f"./load/price:{n}" for n in (100, 100, 119)]
+    assert (tmp_path / "loads").read_text() == "\n\n"
+
+
 def test_workers_get_code_and_files_through_the_loss_of_a_node(tmp_path, index):
     with nodes_with_commands(tmp_path / "cluster", 3, ()) as nodes, workers_of(nodes, tmp_path):
         first = nodes.leader()
