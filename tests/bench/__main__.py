@@ -30,6 +30,7 @@ from tests.bench.differences import differences
 from tests.bench.dispatch import dispatch
 from tests.bench.events import events
 from tests.bench.failover import failover
+from tests.bench.files import files
 from tests.bench.forecast_coverage import forecast_coverage
 from tests.bench.forecasts import forecasts
 from tests.bench.gitops import gitops_sync
@@ -68,6 +69,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "dispatch": lambda quick: dispatch(2_000 if quick else 10_000),
     "large-response": lambda quick: large_response(100 if quick else 1_000),
     "logs": lambda quick: logs(100_000 if quick else 1_000_000),
+    "files": lambda quick: files(100, 1_000) if quick else files(1_024, 50_000),
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
     "shares": lambda quick: shares(2_000, 1) if quick else shares(10_000, 5),
     "workflows": lambda quick: workflows(50, 500) if quick else workflows(1_000, 10_000),
@@ -120,6 +122,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "workers": lambda quick: workers(300, 300, 10) if quick else workers(1_000, 1_000, 60),
 }
 SLOW = {
+    "files",
     "airflow",
     "anomalies",
     "anomalies-tuning",
