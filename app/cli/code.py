@@ -31,13 +31,7 @@ def pack_folders(client: ApiClient, entries: Sequence[FileDocument], *, dry_run:
     Raises:
         InvalidDocument: a folder cannot be packed.
     """
-    groups: dict[tuple[Path, Hashable], list[FileDocument]] = {}
-    for entry in entries:
-        if is_job(entry.document) and isinstance(path := entry.document.get("code"), str):
-            folder = (entry.folder / Path(path).expanduser()).resolve()
-            key = folder, lock_key(folder, commands_in(entry.document))
-            groups.setdefault(key, []).append(entry)
-    for (folder, _), jobs in groups.items():
+    for folder, jobs in jobs_by_lock(entries):
         with TemporaryFile() as archive:
             packed = _pack(client, folder, jobs, archive)
             outdated = (job for job in jobs if not _has(client, job, packed.code.digest))
@@ -48,12 +42,23 @@ def pack_folders(client: ApiClient, entries: Sequence[FileDocument], *, dry_run:
             job.document["code"] = code_document(packed.code)
 
 
+def jobs_by_lock(entries: Sequence[FileDocument]) -> list[tuple[Path, list[FileDocument]]]:
+    """Group the jobs that have the same folder and get the same lock."""
+    groups: dict[tuple[Path, Hashable], list[FileDocument]] = {}
+    for entry in entries:
+        if is_job(entry.document) and isinstance(path := entry.document.get("code"), str):
+            folder = (entry.folder / Path(path).expanduser()).resolve()
+            key = folder, lock_key(folder, commands_in(entry.document))
+            groups.setdefault(key, []).append(entry)
+    return [(folder, jobs) for (folder, _), jobs in groups.items()]
+
+
 def _pack(
     client: ApiClient, folder: Path, jobs: Sequence[FileDocument], archive: BinaryIO
 ) -> PackedCode:
     commands = [command for job in jobs for command in commands_in(job.document)]
     try:
-        packed = pack(folder, commands, archive, _locks(client, folder, jobs), _announce_locking)
+        packed = pack(folder, commands, archive, _locks(client, jobs), _announce_locking)
     except InvalidDocument as error:
         raise InvalidDocument(
             replace(problem, field=f"{jobs[0].location}: {problem.field}")
@@ -89,10 +94,8 @@ def _path(job: Mapping[str, Any]) -> str:
     return f"/api/v1/jobs/{job_ref(reference(job))}/code"
 
 
-def _locks(client: ApiClient, folder: Path, jobs: Sequence[FileDocument]) -> Iterator[bytes]:
-    """Yield the lock of an exported folder, and those of some jobs, as far as they are needed."""
-    if (folder / LOCK).is_file():
-        yield (folder / LOCK).read_bytes()
+def _locks(client: ApiClient, jobs: Sequence[FileDocument]) -> Iterator[bytes]:
+    """Yield the locks of some jobs, as far as they are needed."""
     for job in (entry.document for entry in jobs):
         for name in filter(None, (job.get("name"), job.get("renamed_from"))):
             path = f"{_path(job | {'name': name})}/download"

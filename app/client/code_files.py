@@ -16,10 +16,8 @@ from engine.core import limits
 from engine.core.english import file_size
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.limits.limit import Limit
-from engine.files.names import name_problem, printable
+from engine.files.names import IGNORE_FILES, name_problem, printable
 
-IGNORE_FILES: Final = (".gitignore", ".chronosignore")
-"""In this order, so that `.chronosignore` can bring back what Git ignores."""
 LARGEST_SHOWN: Final = 5
 SEARCHED_BYTES_MAX: Final = 1 << 20
 _NEVER_PACKED: Final = frozenset(

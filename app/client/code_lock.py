@@ -12,20 +12,23 @@ import re
 import subprocess
 import tempfile
 import tomllib
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
 from app.client.code_files import decode_loosely
 from engine.core.errors import InvalidDocument, Problem
+from engine.files.code_archive import LOCK
+from engine.files.names import name_problem
 from engine.files.uv import find_uv
 from engine.model.jobs.code import notebook_of
 
 NOTEBOOK_PACKAGES: Final = ("ipykernel", "papermill")
 LOCK_TIMEOUT_S: Final = 600
+SAVED_LOCKS: Final = ".chronos/pylock*.toml"
 _MINOR_VERSIONS: Final = (*range(11, 30), 10, 9, 8)
 """The versions of Python 3 in the order of preference. A machine with Chronos has 3.11 or later."""
 _SDK: Final = re.compile(r"\bchronos[-_.]client\b", re.IGNORECASE)
@@ -36,9 +39,10 @@ _INLINE: Final = re.compile(r"^# /// script\s*\n((?:#(?: .*|\s*)\n)+?)# ///\s*$"
 _SCRIPT: Final = re.compile(r"""[^\s"'=;&|()<>]+\.py\b""")
 _INCLUDE: Final = re.compile(r"^\s*(?:-r|-c|--requirement|--constraint)[ =]*(\S+)", re.MULTILINE)
 _OWN_TABLE: Final = "\n[tool.chronos]\n"
+EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-project", "--no-emit-package", "chronos-client")
 
 
-class _Declaration(NamedTuple):
+class Declaration(NamedTuple):
     """What a folder says about its packages.
 
     Attributes:
@@ -53,12 +57,17 @@ class _Declaration(NamedTuple):
     requires_python: str = ""
 
 
+Resolver: TypeAlias = Callable[[Path, Declaration], str]
+"""Returns the `pylock.toml` for what a folder declares, or raises `InvalidDocument`."""
+
+
 def lock_of(
     folder: Path,
     names: Collection[str],
     commands: Collection[str],
     earlier: Iterable[bytes] = (),
     on_start: Callable[[], None] = lambda: None,
+    resolve: Resolver | None = None,
 ) -> bytes:
     """Return the lock for a folder's code, or nothing if it needs no Python environment.
 
@@ -69,6 +78,7 @@ def lock_of(
         earlier: locks that are reused if the same was declared. Otherwise, the first one's
             versions are kept where they still fit.
         on_start: called before uv starts, which can take a while.
+        resolve: used instead of uv with the user's settings and package index.
 
     Raises:
         InvalidDocument: the packages cannot be locked.
@@ -80,7 +90,7 @@ def lock_of(
         )
     if _SDK.search(declaration.text + " ".join(declaration.requirements)):
         declaration = declaration._replace(requirements=declaration.requirements + _SDK_PACKAGES)
-    pinned = _read(folder, ".python-version").split()[:1] if ".python-version" in names else []
+    pinned = read_text(folder, ".python-version").split()[:1] if ".python-version" in names else []
     lowest, python = _interpreter(declaration.requires_python, *pinned)
     if not (declaration.source or declaration.requirements):
         has_python = any(name.endswith(".py") for name in names)
@@ -92,18 +102,34 @@ def lock_of(
         if f'declared = "{declared}"'.encode() in lock:
             return lock
         previous = previous or lock.decode(errors="replace").partition(_OWN_TABLE)[0]
+    if resolve:
+        return _with_settings(resolve(folder, declaration), declared, python)
     on_start()
     return _with_settings(_resolve(folder, declaration, lowest, previous), declared, python)
 
 
-def lock_key(folder: Path, commands: Collection[str]) -> Hashable:
+def lock_key(folder: Path, commands: Collection[str]) -> tuple[bool | str, ...]:
     """Return a value that is equal for the commands of jobs that get the same lock."""
     scripts = [
         name
         for name in _mentioned_scripts(commands)
-        if (folder / name).is_file() and _INLINE.search(_read(folder, name))
+        if not name_problem(name)  # a path out of the folder is not packed
+        and (folder / name).is_file()
+        and _INLINE.search(read_text(folder, name))
     ]
     return any(map(notebook_of, commands)), *scripts
+
+
+def saved_lock_path(folder: Path, commands: Collection[str]) -> Path:
+    """Return the file in which the lock for some commands is saved in their folder."""
+    key, path = lock_key(folder, commands), folder / LOCK
+    suffix = hashlib.sha256(json.dumps(key).encode()).hexdigest()[:8]
+    return path.with_name(f"pylock.{suffix}.toml") if any(key) else path
+
+
+def saved_locks(folder: Path) -> Iterator[bytes]:
+    """Yield the locks that `job lock` or an export has saved in a folder."""
+    return (path.read_bytes() for path in sorted(folder.glob(SAVED_LOCKS)) if path.is_file())
 
 
 def _mentioned_scripts(commands: Iterable[str]) -> list[str]:
@@ -115,19 +141,19 @@ def _with_settings(lock: str, declared: str, python: str) -> bytes:
     return (lock + _OWN_TABLE + settings).encode()
 
 
-def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) -> _Declaration:
+def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) -> Declaration:
     """Return what a folder declares. As with `uv run`, a script's own metadata comes first."""
     packed = [name for name in _mentioned_scripts(commands) if name in names]
     scripts = [*_inline_metadata(folder, packed)]
     if scripts:
-        return _Declaration(
+        return Declaration(
             requirements=tuple(
                 str(each) for one in scripts for each in one.get("dependencies", ())
             ),
             requires_python=",".join(filter(None, (s.get("requires-python") for s in scripts))),
         )
     settings = (
-        _toml(_read(folder, "pyproject.toml"), "pyproject.toml")
+        parse_toml(read_text(folder, "pyproject.toml"), "pyproject.toml")
         if "pyproject.toml" in names
         else {}
     )
@@ -136,11 +162,11 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
     text = json.dumps([project.get("dependencies"), tools.get("uv")], default=str)
     for name in ("uv.lock", "pylock.toml"):
         if name in names:
-            return _Declaration(name, text + _read(folder, name), (), python)
+            return Declaration(name, text + read_text(folder, name), (), python)
     if project.get("dependencies"):
-        return _Declaration("pyproject.toml", text, (), python)
+        return Declaration("pyproject.toml", text, (), python)
     if "requirements.txt" in names:
-        return _Declaration(
+        return Declaration(
             "requirements.txt", _requirements(folder, "requirements.txt"), (), python
         )
     if (
@@ -151,32 +177,37 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
         reason = "only uv.lock, pyproject.toml's [project] and requirements.txt declare packages"
         hint = "export them to requirements.txt; an empty one uses no packages"
         raise InvalidDocument([Problem("code", reason, hint)])
-    return _Declaration(requires_python=python)
+    return Declaration(requires_python=python)
 
 
 def _inline_metadata(folder: Path, scripts: Iterable[str]) -> Iterator[dict[str, Any]]:
     """Yield the metadata of each script that has any (PEP 723)."""
     for name in scripts:
-        if block := _INLINE.search(_read(folder, name)):
-            yield _toml("\n".join(line[2:] for line in block[1].splitlines()), name)
+        if block := _INLINE.search(read_text(folder, name)):
+            yield parse_toml("\n".join(line[2:] for line in block[1].splitlines()), name)
 
 
 def _requirements(folder: Path, name: str) -> str:
     """Return a requirements file together with those that it includes."""
-    texts, waiting = dict[Path, str](), [folder / name]
+    return "\n".join(requirement_files(folder / name, Path.is_file).values())
+
+
+def requirement_files(first: Path, exists: Callable[[Path], bool]) -> dict[Path, str]:
+    """Return the texts of a requirements file and its includes. Each is read after `exists`."""
+    texts, waiting = dict[Path, str](), [first]
     while waiting:
-        if (path := waiting.pop().resolve()) not in texts and path.is_file():
-            texts[path] = _read(path.parent, path.name)
+        if (path := waiting.pop().resolve()) not in texts and exists(path):
+            texts[path] = read_text(path.parent, path.name)
             waiting += (path.parent / other for other in _INCLUDE.findall(texts[path]))
-    return "\n".join(texts.values())
+    return texts
 
 
-def _read(folder: Path, name: str) -> str:
+def read_text(folder: Path, name: str) -> str:
     """Return a file's text in a form that is the same in every checkout."""
     return decode_loosely((folder / name).read_bytes()).replace("\r\n", "\n")
 
 
-def _toml(text: str, name: str) -> dict[str, Any]:
+def parse_toml(text: str, name: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
@@ -200,16 +231,15 @@ def _interpreter(requires_python: str, pinned: str = "") -> tuple[str, str]:
     raise InvalidDocument([Problem("code", reason, "write a range such as >=3.11")])
 
 
-def _resolve(folder: Path, declaration: _Declaration, lowest: str, previous: str) -> str:
+def _resolve(folder: Path, declaration: Declaration, lowest: str, previous: str) -> str:
     source, requirements = declaration.source, [*declaration.requirements]
-    export = ["export", "--locked", "--no-dev", "--no-emit-project"]
-    export += ["--no-emit-package", "chronos-client"]
+    export = ["export", "--locked", *EXPORT_OPTIONS]
     if source == "pylock.toml":
-        return _portable(_read(folder, source))
+        return portable_lock(read_text(folder, source))
     if source == "uv.lock" and not requirements:
-        return _portable(_uv(folder, *export, "--format", "pylock.toml"))
+        return portable_lock(run_uv(folder, *export, "--format", "pylock.toml"))
     if source == "uv.lock":  # the additional packages must fit the locked ones
-        source, requirements = "", [*requirements, _uv(folder, *export, "--no-hashes")]
+        source, requirements = "", [*requirements, run_uv(folder, *export, "--no-hashes")]
     with tempfile.TemporaryDirectory() as name:
         extra, overrides, lock = (Path(name, file) for file in ("in.txt", "sdk.txt", "pylock.toml"))
         extra.write_text("\n".join(requirements))
@@ -217,7 +247,7 @@ def _resolve(folder: Path, declaration: _Declaration, lowest: str, previous: str
         if previous:
             lock.write_text(previous)
         inputs = [*filter(None, [source]), str(extra), "--overrides", str(overrides)]
-        _uv(
+        run_uv(
             folder,
             "pip",
             "compile",
@@ -228,12 +258,12 @@ def _resolve(folder: Path, declaration: _Declaration, lowest: str, previous: str
             "-o",
             str(lock),
         )
-        return _portable(lock.read_text())
+        return portable_lock(lock.read_text())
 
 
-def _portable(lock: str) -> str:
+def portable_lock(lock: str) -> str:
     """Return a lock unchanged, unless it has a package that only this machine could install."""
-    for package in _toml(lock, "the lock").get("packages", ()):
+    for package in parse_toml(lock, "the lock").get("packages", ()):
         files = (*package.get("wheels", ()), package.get("sdist", {}), package.get("archive", {}))
         is_local = any("path" in file or file.get("url", "").startswith("file:") for file in files)
         if is_local or "directory" in package:
@@ -243,13 +273,20 @@ def _portable(lock: str) -> str:
     return lock
 
 
-def _uv(folder: Path, *arguments: str) -> str:
+def run_uv(folder: Path, *arguments: str, env: Mapping[str, str] | None = None) -> str:
+    """Return the output of a uv command, or raise `InvalidDocument`."""
     if (uv := find_uv()) is None:
         raise InvalidDocument([Problem("code", "uv is needed to lock packages", "pip install uv")])
     line = [str(uv), *arguments, "--no-header", "--no-progress", "--color", "never"]
     try:
         done = subprocess.run(  # the arguments are not passed to a shell
-            line, cwd=folder, capture_output=True, text=True, timeout=LOCK_TIMEOUT_S, check=False
+            line,
+            cwd=folder,
+            env=env,
+            capture_output=True,
+            text=True,
+            timeout=LOCK_TIMEOUT_S,
+            check=False,
         )
     except subprocess.TimeoutExpired:
         reason = f"its packages could not be locked within {LOCK_TIMEOUT_S} s"

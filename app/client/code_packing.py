@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
 
 from app.client.code_files import Selection, select_files
-from app.client.code_lock import lock_of
+from app.client.code_lock import Resolver, lock_of, saved_locks
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import LOCK, NewMember, write_archive
 from engine.model.jobs.code import Code, notebook_of
@@ -52,8 +52,14 @@ def pack(
     archive: BinaryIO,
     earlier_locks: Iterable[bytes] = (),
     on_locking: Callable[[], None] = lambda: None,
+    *,
+    resolve: Resolver | None = None,
+    commit: str = "",
 ) -> PackedCode:
-    """Write a folder's archive to an empty file. The last two arguments are those of `lock_of`.
+    """Write a folder's archive to an empty file.
+
+    `earlier_locks`, `on_locking` and `resolve` are for `lock_of`. If `commit` is given, the folder
+    is an unchanged copy of that commit, and Git is not run in it.
 
     Raises:
         InvalidDocument: the folder cannot be packed.
@@ -64,7 +70,8 @@ def pack(
         if notebook.removeprefix("./") not in names:
             reason = f"the notebook {notebook} is not among the packed files"
             raise InvalidDocument([Problem("code", reason, "write its path within the folder")])
-    lock = lock_of(folder, names, commands, earlier_locks, on_locking)
+    earlier = chain(saved_locks(folder), earlier_locks)
+    lock = lock_of(folder, names, commands, earlier, on_locking, resolve)
     files = (NewMember(f.name, f.path.read_bytes(), f.is_executable) for f in selection.files)
     try:
         write_archive(archive, chain([NewMember(LOCK, lock)] if lock else [], files))
@@ -74,8 +81,9 @@ def pack(
     digest = hashlib.sha256()
     while piece := archive.read(PIECE_BYTES):
         digest.update(piece)
-    commit = _git(folder, "rev-parse", "--verify", "HEAD")
-    is_dirty = bool(commit and _git(folder, "status", "--porcelain", "--", "."))
+    is_dirty = False
+    if not commit and (commit := _git(folder, "rev-parse", "--verify", "HEAD")):
+        is_dirty = bool(_git(folder, "status", "--porcelain", "--", "."))
     code = Code(digest=digest.hexdigest(), commit=commit, is_dirty=is_dirty)
     return PackedCode(code, archive, selection, lock)
 

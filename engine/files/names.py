@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+IGNORE_FILES: Final = (".gitignore", ".chronosignore")
+"""In this order, so that `.chronosignore` can bring back what Git ignores."""
 NAME_BYTES_MAX: Final = 1_000
 PART_BYTES_MAX: Final = 255
 _UNPRINTABLE: Final = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff]")
