@@ -30,6 +30,7 @@ class GitOpsNode:
             clock=door.clock,
             egress=door.opener.egress,
             folder=folder,
+            contents=door.context.dispatch.contents,
         )
 
     @property

@@ -12,7 +12,10 @@ FEATURE = Feature(
     ),
     # Push webhooks are signed.
     public_paths=(re.compile(r"/hooks/-/repositories/[^/]+"),),
-    commands=(Command("config repository", "cli:app", aliases=("repository",)),),
+    commands=(
+        Command("config repository", "cli:app", aliases=("repository",)),
+        Command("job lock", "lock_cli:lock"),
+    ),
     pages=("repositories",),
     services=(
         Service("git-sync", "wiring:controller", when=any_resource("repository")),

@@ -12,6 +12,7 @@ from msgspec import structs
 
 from app.features.gitops.errors import describe_sync_error, with_source_file
 from app.features.gitops.fetcher import Fetcher
+from app.features.gitops.job_code import CodePacker
 from app.features.gitops.plan import (
     CommitDocument,
     Plan,
@@ -32,6 +33,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
 from engine.dispatch.egress import Egress
+from engine.files.store import ContentStore
 from engine.guard.repository import repository_caller
 from engine.model.jobs.job_references import creation_order
 from engine.model.kinds import KINDS
@@ -60,6 +62,7 @@ class GitOpsController:
         clock: the cluster clock.
         egress: opens the connections that repositories refer to.
         folder: the directory in which this node caches fetched repositories.
+        contents: where this node stores the code of jobs.
     """
 
     def __init__(
@@ -72,12 +75,14 @@ class GitOpsController:
         clock: Clock,
         egress: Egress,
         folder: Path,
+        contents: ContentStore,
     ):
         self._node = node
         self._store = store
         self._gate = gate
         self._epoch = epoch
         self._clock = clock
+        self._contents = contents
         self._fetcher = Fetcher(egress, folder)
         self._last_checked: dict[str, tuple[Instant, int]] = {}
         """Time of the last check and the resource version checked, by repository name."""
@@ -172,14 +177,20 @@ class GitOpsController:
             if synced.removing != plan.removed or synced.tried != commit:
                 await self._note(repository, commit, removing=plan.removed)
             return
-        kept_now = dict(plan.moved)
+        actor = repository_caller(repository.name, spec)
+        packer = CodePacker(view, self._fetcher.folder, fetch_request, actor, self._contents)
+        unpacked = await packer.pack(plan)
+        kept_now, errors = dict(plan.moved), list[Exception]()
         try:
             await self._apply(repository, spec, plan, kept_now)
-            await remove(
-                view, self._gate, plan.deleted, repository_caller(repository.name, spec), FROM_GIT
-            )
+            if not unpacked:  # a job that seems removed may be renamed by one of those
+                await remove(view, self._gate, plan.deleted, actor, FROM_GIT)
         except (ChronosError, ExceptionGroup) as error:
-            message = describe_sync_error(error)
+            errors.append(error)
+        if unpacked:
+            errors.insert(0, InvalidDocument(unpacked))
+        if errors:
+            message = "; ".join(map(describe_sync_error, errors))
             if (message, commit) != (synced.fault, synced.tried) or any(
                 synced.things.get(key) != entry for key, entry in kept_now.items()
             ):

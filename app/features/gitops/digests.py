@@ -2,7 +2,8 @@
 
 Its form is `BLOB.INDEX.CONTENT.SWITCH`: the file's Git hash, the document's index in the file, a
 hash of the parsed document, and `on` or `off` if the document sets `enabled`. Below log format
-level 4, only the first two parts are stored.
+level 4, only the first two parts are stored. If the document names a folder as its code, `CONTENT`
+ends with `+` and that folder's fingerprint.
 """
 
 from __future__ import annotations
@@ -12,14 +13,27 @@ from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any, Final
 
+from app.features.gitops.messages import CodeFolder
+
 _SWITCHES: Final = {"on": True, "off": False}
 
 
-def full_digest(location: str, document: Mapping[str, Any]) -> str:
+def full_digest(location: str, document: Mapping[str, Any], code: CodeFolder | None = None) -> str:
     """Return the digest of the document at `BLOB.INDEX`, ignoring comments and key order."""
     content = sha256(json.dumps(document, sort_keys=True).encode()).hexdigest()[:16]
+    content += f"+{code.fingerprint}" if code else ""
     switch = next((text for text, on in _SWITCHES.items() if document.get("enabled") is on), "")
     return f"{location}.{content}.{switch}"
+
+
+def names_folder(digest: str) -> bool:
+    """Return whether a document names a folder, which can change while its own file does not."""
+    return "+" in digest
+
+
+def has_same_text(before: str, after: str) -> bool:
+    """Return whether two digests refer to equal documents, whatever their code folders hold."""
+    return is_same_document(before.partition("+")[0], after.partition("+")[0])
 
 
 def file_of(digest: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Any, Final
 
@@ -10,6 +11,36 @@ from engine.core.errors import Problem
 SYMLINK: Final = "the file is a symbolic link, which Git sync does not follow"
 KUBERNETES: Final = "it has a document with an apiVersion"
 NO_KIND: Final = "it has a document without a kind"
+PART_OF_CODE: Final = "it is part of a job's code"
+_KIND: Final = re.compile(r"""\b[Kk]ind["']?\s*:\s*["']?([\w-]+)""")
+
+
+def may_have_documents(data: bytes) -> bool:
+    """Return whether a file seems meant for Chronos. It is not parsed, because it may be invalid.
+
+    >>> may_have_documents(b"{kind: job, name: ["), may_have_documents(b"kind: forest")
+    (True, False)
+    """
+    text = _loose_text(data)
+    return any(map(_is_our_kind, {*_KIND.findall(text)})) or (
+        _has_field(text, "name")
+        and _has_field(text, "schedule|code")
+        and _has_field(text, "command|webhook|dispatch|nodes")
+    )
+
+
+def may_name_code(data: bytes) -> bool:
+    """Return whether a file may have a job with `code`, without parsing it."""
+    return _has_field(_loose_text(data), "code") and may_have_documents(data)
+
+
+def _has_field(text: str, names: str) -> bool:
+    return bool(re.search(rf"""\b(?:{names})["']?\s*:""", text))
+
+
+def _loose_text(data: bytes) -> str:
+    """Return a text in which ASCII words can be found, also if the file is in UTF-16."""
+    return data.replace(b"\0", b"").decode("latin-1")
 
 
 def flatten(documents: Iterable[Any]) -> list[Any]:
@@ -50,7 +81,8 @@ def _resembles_ours(document: object) -> bool:
     if not isinstance(document, dict):
         return False
     kinds = (value for key, value in document.items() if key.lower() == "kind")
-    return _resembles_job(document) or any(map(_is_our_kind, kinds))
+    has_code = {"name", "code", "command"} <= document.keys()
+    return _resembles_job(document) or has_code or any(map(_is_our_kind, kinds))
 
 
 def _resembles_job(document: object) -> bool:

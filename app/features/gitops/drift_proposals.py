@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.features.gitops.comment import code_span
-from app.features.gitops.digests import location_of
+from app.features.gitops.digests import location_of, names_folder
 from app.features.gitops.documents import flatten
 from app.features.gitops.drift import Drift
 from app.features.gitops.fetcher import Fetcher, ref_of
@@ -143,7 +143,10 @@ class DriftProposer:
             yield f"- {code_span(key)}{about}"
             if reason := refused.get(location_of(record.digest)):
                 yield f"  - **Not in this change**: {code_span(reason)}"
-            for edit in self._drift.edits(key, record):
+            edits = self._drift.edits(key, record)
+            if names_folder(record.digest) and any(e.field == "code.digest" for e in edits):
+                yield "  - **Not in this change**: the new code; commit its files yourself"
+            for edit in edits:
                 in_cluster = f"{_value(edit.here)} here, set by {code_span(edit.by)}"
                 yield f"  - {code_span(edit.field)}: {in_cluster}; {_value(edit.git)} in Git"
         if len(lost) > SHOWN_MAX:
@@ -178,7 +181,7 @@ def push_cluster_changes(
     with open_repository(folder, asked) as git:
         head = git.head()
         git.fetch()
-        files = git.files(head, asked.path).files
+        files = git.files(head, asked.path, with_code=True).files
         affected = {path: blob for path, blob in files.items() if blob in blobs}
         for path, data in git.contents(affected):
             text = before = decode(data, path)

@@ -10,7 +10,7 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path
@@ -34,6 +34,27 @@ _SUBMODULE: Final = b"160000"
 _LINE: Final = re.compile(rb"(\d{6}) (\w+) ([0-9a-f]{40,64}) +(\d+|-)\t(.*)", re.DOTALL)
 
 
+class TreeEntry(NamedTuple):
+    """A file, symbolic link or submodule in a Git tree."""
+
+    path: str
+    mode: bytes
+    hash: str
+    size: int
+
+    @property
+    def is_link(self) -> bool:
+        return self.mode == _SYMLINK
+
+    @property
+    def is_submodule(self) -> bool:
+        return self.mode == _SUBMODULE
+
+    @property
+    def is_executable(self) -> bool:
+        return self.mode == b"100755"
+
+
 class Listing(NamedTuple):
     """The entries of a Git tree that may contain documents, by path.
 
@@ -41,11 +62,29 @@ class Listing(NamedTuple):
         files: the Git hash of each file that is read.
         links: the symbolic links that are named like such a file.
         ignored: why other entries that could contain documents are not read.
+        sizes: the size of each of `files`, in bytes.
     """
 
     files: dict[str, str]
     links: list[str]
     ignored: dict[str, str]
+    sizes: dict[str, int]
+
+    def check_limits(self, paths: Iterable[str], *, with_code: bool = False) -> None:
+        """Raise `InvalidDocument` if some of the files are too many or too large to be parsed.
+
+        `with_code` leaves room for the files of a job's code, which are not parsed.
+        """
+        sizes = [self.sizes[path] for path in paths]
+        count_max = limits.REPOSITORY_FILES.maximum + with_code * limits.CODE_FILES.maximum
+        size_max = limits.REPOSITORY_SIZE.maximum + with_code * limits.CODE_SIZE.maximum
+        if len(sizes) > count_max or sum(sizes) > size_max:
+            actual = f"{len(sizes):,} files with {sum(sizes) >> 20} MiB"
+            most = f"{limits.REPOSITORY_FILES.amount} with {limits.REPOSITORY_SIZE.amount}"
+            raise _repository_error(
+                f"has {actual}, but the limit is {most}",
+                "set path to a subdirectory of the repository",
+            )
 
 
 @contextmanager
@@ -263,43 +302,51 @@ class Git:
                 f"commit {commit[:12]} is signed by none of the allowed signers"
             ) from None
 
-    def files(self, tree: str, path: str) -> Listing:
-        """List the entries below a path that may contain documents.
+    def entries(self, tree: str, *paths: str) -> Iterator[TreeEntry]:
+        """Yield what a tree has at or below some paths, or by default all of it."""
+        arguments = ("ls-tree", "-r", "-z", "-l", "--full-tree", tree, "--", *paths)
+        listed = self._run(*arguments, more={"GIT_LITERAL_PATHSPECS": "1"})
+        for line in filter(None, listed.split(b"\0")):
+            parts = _LINE.fullmatch(line)
+            assert parts is not None, line
+            size = 0 if parts[4] == b"-" else int(parts[4])
+            yield TreeEntry(os.fsdecode(parts[5]), parts[1], parts[3].decode(), size)
+
+    def objects(self, tree: str, paths: Collection[str]) -> dict[str, str]:
+        """Return `TYPE HASH` for each path that exists in a tree. No path may have a line break."""
+        if not paths:
+            return {}
+        request = os.fsencode("".join(f"{tree}:{path}\n" for path in paths))
+        output = self._run("cat-file", "--batch-check=%(objecttype) %(objectname)", given=request)
+        lines = zip(paths, output.splitlines(), strict=True)
+        return {path: line.decode() for path, line in lines if not line.endswith(b" missing")}
+
+    def files(self, tree: str, path: str, *, with_code: bool = False) -> Listing:
+        """List the entries below a path that may contain documents. See `Listing.check_limits`.
 
         Raises:
             InvalidDocument: there are none below the path, or they are too many or too large.
         """
-        within = ["--", f"{path}/"] if path else []
-        hashes, links, ignored, size = {}, [], {}, 0
-        listed = self._run("ls-tree", "-r", "-z", "-l", "--full-tree", tree, *within)
-        for line in filter(None, listed.split(b"\0")):
-            parts = _LINE.fullmatch(line)
-            assert parts is not None, line
-            mode, name = parts[1], os.fsdecode(parts[5])
+        listing = Listing({}, [], {}, {})
+        for entry in self.entries(tree, *([f"{path}/"] if path else [])):
+            name = entry.path
             if any(part.startswith(".") for part in name.split("/")):
                 continue
-            printable = parts[5].decode(errors="backslashreplace")
-            if mode == _SUBMODULE:
-                ignored[printable] = "submodules are not read"
-            elif mode == _SYMLINK and name.endswith(DOCUMENT_SUFFIXES):
-                links.append(printable)
-            elif mode == _SYMLINK:
-                ignored[printable] = "symbolic links are not followed"
+            printable = os.fsencode(name).decode(errors="backslashreplace")
+            if entry.is_submodule:
+                listing.ignored[printable] = "submodules are not read"
+            elif entry.is_link and name.endswith(DOCUMENT_SUFFIXES):
+                listing.links.append(printable)
+            elif entry.is_link:
+                listing.ignored[printable] = "symbolic links are not followed"
             elif name.endswith(DOCUMENT_SUFFIXES):
-                hashes[name] = parts[3].decode()
-                size += int(parts[4])
+                listing.files[name], listing.sizes[name] = entry.hash, entry.size
             elif name.lower().endswith(DOCUMENT_SUFFIXES):
-                ignored[printable] = "its extension is not in lower case"
-        if path and not (hashes or links):
+                listing.ignored[printable] = "its extension is not in lower case"
+        if path and not (listing.files or listing.links):
             raise _repository_error(f"has no documents below {path}", "specify another path")
-        if len(hashes) > limits.REPOSITORY_FILES.maximum or size > limits.REPOSITORY_SIZE.maximum:
-            actual = f"{len(hashes):,} files with {size >> 20} MiB"
-            most = f"{limits.REPOSITORY_FILES.amount} with {limits.REPOSITORY_SIZE.amount}"
-            raise _repository_error(
-                f"has {actual}, but the limit is {most}",
-                "set path to a subdirectory of the repository",
-            )
-        return Listing(hashes, links, ignored)
+        listing.check_limits(listing.files, with_code=with_code)
+        return listing
 
     def contents(self, files: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
         """Yield the path and content of each file, given the files' Git hashes by path."""

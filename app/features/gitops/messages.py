@@ -6,6 +6,9 @@ from typing import Any
 
 import msgspec
 
+from engine.core.errors import Problem
+from engine.model.jobs.code import Code
+
 
 class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     """Request to read the documents of a Git branch.
@@ -30,6 +33,18 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     signers: str = ""
 
 
+class CodeFolder(msgspec.Struct, frozen=True):
+    """The folder of a Git tree that a job names as its code, or the `problem` with that path.
+
+    `fingerprint` changes with the folder's files, and with the ignore files above it.
+    """
+
+    tree: str
+    path: str
+    fingerprint: str = ""
+    problem: str = ""
+
+
 class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     """One result of reading a branch: the commit, a document, or a known file's `digest`.
 
@@ -46,3 +61,28 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     names: tuple[str, ...] = ()
     warning: str = ""
     document: dict[str, Any] | None = None
+    code: CodeFolder | None = None
+
+
+class PackRequest(msgspec.Struct, frozen=True):
+    """Request to pack a fetched folder for some job documents, by key. `scratch` is empty."""
+
+    checkout: Checkout
+    commit: str
+    folder: CodeFolder
+    documents: dict[str, dict[str, Any]]
+    scratch: str
+
+
+class PackedJobs(msgspec.Struct, frozen=True):
+    """The code of some jobs and the path of its archive, or else a problem.
+
+    With `needs_lock`, the user has to save a lock of the packages in the folder.
+    """
+
+    keys: list[str]
+    archive: str = ""
+    code: Code | None = None
+    left_out: dict[str, str] = {}  # a struct copies its default
+    problem: Problem | None = None
+    needs_lock: bool = False

@@ -6,9 +6,16 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
-from app.features.gitops.digests import file_of, full_digest, is_same_document, is_short
+from app.features.gitops.digests import (
+    file_of,
+    full_digest,
+    has_same_text,
+    is_same_document,
+    is_short,
+    names_folder,
+)
 from app.features.gitops.documents import KUBERNETES, SYMLINK
-from app.features.gitops.messages import RepositoryEntry
+from app.features.gitops.messages import CodeFolder, RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
 from app.writes.references import unmatched_selectors
 from engine.core.errors import InvalidDocument, Problem
@@ -24,12 +31,18 @@ APPROVAL_RATIO: Final = 20
 
 
 class CommitDocument(NamedTuple):
-    """A document in a commit. `key` is the key of its job or resource in the cluster."""
+    """A document in a commit. `key` is the key of its job or resource in the cluster.
+
+    `code` is the folder that it names. If only that has changed, `synced_version` is the version
+    that the last sync wrote.
+    """
 
     key: str
     digest: str
     path: str
     document: Document
+    code: CodeFolder | None = None
+    synced_version: int = 0
 
     @property
     def is_job(self) -> bool:
@@ -94,7 +107,9 @@ def known_files(
     stale = {
         file_of(record.digest)
         for key, record in synced.things.items()
-        if key in reverted or (is_upgraded and is_short(record.digest))
+        if key in reverted
+        or names_folder(record.digest)
+        or (is_upgraded and is_short(record.digest))
     }
     return sorted({file_of(record.digest) for record in synced.things.values()} - stale)
 
@@ -162,9 +177,13 @@ def plan_sync(
             except InvalidDocument as error:
                 problems += [replace(item, field=f"{entry.path}: kind") for item in error.problems]
                 continue
-            digest = full_digest(entry.digest, entry.document) if is_upgraded else entry.digest
+            digest = (
+                full_digest(entry.digest, entry.document, entry.code)
+                if is_upgraded
+                else entry.digest
+            )
             if define(key, entry.path, digest):
-                source = CommitDocument(key, digest, entry.path, entry.document)
+                source = CommitDocument(key, digest, entry.path, entry.document, entry.code)
                 _compare(view, plan, source, None if key in reverted else synced.things.get(key))
     InvalidDocument.raise_if_any(problems)
     plan.removed = tuple(key for key in synced.things if key not in plan.paths)
@@ -194,6 +213,8 @@ def _check_deletions(
 def _compare(view: View, plan: Plan, source: CommitDocument, record: SyncedResource | None) -> None:
     """Add a document to the sync plan, unless it is already recorded with the same content."""
     if record is None or not is_same_document(record.digest, source.digest):
+        if record and source.code and has_same_text(record.digest, source.digest):
+            source = source._replace(synced_version=record.version)
         plan.wanted[source.key] = source
         return
     moved = SyncedResource(record.version, source.digest)

@@ -14,6 +14,7 @@ from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
 from app.features.gitops.errors import describe_ignored, with_source_file
 from app.features.gitops.fetcher import Fetcher, ref_of
+from app.features.gitops.job_code import CodePacker
 from app.features.gitops.plan import CommitDocument, Plan, known_files, plan_sync, version_of
 from app.writes.gate import Gate
 from app.writes.policies import REQUEST_WARNINGS
@@ -131,9 +132,10 @@ class Planner:
             plan = await asyncio.to_thread(plan_sync, self._view, one.name, synced, commit, entries)
         except InvalidDocument as error:
             return Preview(commit, errors=[str(problem) for problem in error.problems])
-        check = _PreviewBuilder(
-            self._view, self._gate, repository_caller(one.name, spec), self._clock.now_us()
-        )
+        actor = repository_caller(one.name, spec)
+        check = _PreviewBuilder(self._view, self._gate, actor, self._clock.now_us())
+        packer = CodePacker(self._view, self._fetcher.folder, checkout, actor)
+        check.errors += map(str, await packer.pack(plan))
         gathered: dict[object, Violation] = {}
         token = REQUEST_WARNINGS.set(gathered)
         try:

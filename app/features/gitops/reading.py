@@ -4,10 +4,19 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from app.features.gitops.documents import SYMLINK, flatten, reason_to_ignore
+from app.features.gitops.code_folders import attach_code_folders, is_within
+from app.features.gitops.documents import (
+    PART_OF_CODE,
+    SYMLINK,
+    flatten,
+    may_have_documents,
+    may_name_code,
+    reason_to_ignore,
+)
 from app.features.gitops.git import Git, open_repository
 from app.features.gitops.messages import Checkout, RepositoryEntry
 from app.formats.document import AmbiguousValuesError, parse
@@ -44,25 +53,43 @@ def read(folder: Path, asked: Checkout) -> Iterator[RepositoryEntry]:
 
 
 def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
-    files, links, ignored = git.files(tree, checkout.path)
-    known_digests = {*checkout.digests}
-    problems: list[Problem] = []
-    for path in links:
-        yield RepositoryEntry(
-            path=path,
-            ignored=SYMLINK,
-            hint="commit the file itself",
-        )
+    listing = git.files(tree, checkout.path, with_code=True)
+    files, known_digests = listing.files, {*checkout.digests}
     fresh = {path: digest for path, digest in files.items() if digest not in known_digests}
-    yield from (RepositoryEntry(path=path, ignored=reason) for path, reason in ignored.items())
+    contents, problems = dict(git.contents(fresh)), list[Problem]()
+
+    def entries_of(path: str) -> list[RepositoryEntry]:
+        try:
+            return [*_documents_of(_printable(path), fresh[path], contents[path])]
+        except InvalidDocument as error:
+            problems.extend(error.problems)
+            return []
+
+    # The jobs with code come first, because their folders may have files of other programs.
+    with_code = [path for path, data in contents.items() if may_name_code(data)]
+    listing.check_limits(with_code)
+    parsed = {path: entries_of(path) for path in with_code}
+    folders = attach_code_folders(git, tree, chain.from_iterable(parsed.values()))
+    foreign = {
+        path
+        for path, data in contents.items()
+        if is_within(path, folders) and not may_have_documents(data)
+    }
+    listing.check_limits(files.keys() - foreign)
+    for path in listing.links:
+        if is_within(path, folders):
+            yield RepositoryEntry(path=path, ignored=SYMLINK)
+        else:
+            yield RepositoryEntry(path=path, ignored=SYMLINK, hint="commit the file itself")
+    yield from (RepositoryEntry(path=path, ignored=why) for path, why in listing.ignored.items())
     for path, digest in files.items():
         if digest in known_digests:
             yield RepositoryEntry(path=_printable(path), digest=digest)
-    for path, data in git.contents(fresh):
-        try:
-            yield from _documents_of(_printable(path), fresh[path], data)
-        except InvalidDocument as error:
-            problems += error.problems
+    for path in fresh:
+        if path in foreign:
+            yield RepositoryEntry(path=_printable(path), ignored=PART_OF_CODE)
+        else:
+            yield from parsed[path] if path in parsed else entries_of(path)
     InvalidDocument.raise_if_any(problems)
 
 

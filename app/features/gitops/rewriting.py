@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from typing import Final
 
@@ -11,6 +12,7 @@ from app.formats.workflow_text import SOURCE, workflow_source_text
 from app.formats.yaml_editing import with_changes
 from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.code import code_document
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.following import with_timing_of
@@ -20,6 +22,9 @@ from engine.model.resource import Resource
 from engine.model.workflows import workflow_document
 
 _DOCUMENT_SEPARATOR: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
+_CODE_LINE: Final = re.compile(
+    r"""(^code: +|^ *"code": *)("[^"\n]*"|'[^'\n]*'|[^\r\n]+?(?= +#|\r?$))""", re.MULTILINE
+)
 _CANNOT_REWRITE: Final = Problem(
     "",
     "the change made in the cluster cannot be written back to its file in Git automatically",
@@ -44,7 +49,7 @@ def rewrite_document(
     if live is None:
         del parts[max(index - 1, 0) : index + 1 if index else 2]
     elif isinstance(live, Job):
-        parts[index] = _rewrite_job(parts[index], document, live, defaults)
+        parts[index] = _rewrite_keeping_path(parts[index], document, live, defaults)
     else:
         parts[index] = _rewrite_resource(parts[index], document, live)
     return "".join(parts)
@@ -55,6 +60,25 @@ def _read(part: str) -> Document | None:
         return read_object(part)
     except InvalidDocument:
         return None
+
+
+def _rewrite_keeping_path(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+    """Rewrite a job. Its `code` stays a path, because the folder in Git is not rewritten."""
+    if not isinstance(original.get("code"), str):
+        return _rewrite_job(part, original, job, defaults)
+    if job.spec.code is None:
+        without = {name: value for name, value in original.items() if name != "code"}
+        return _rewrite_job(with_changes(part, original, without), without, job, defaults)
+    line = _CODE_LINE.search(part)
+    if line is None:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    code = code_document(job.spec.code)
+    packed = f"{line[1]}{json.dumps(code)}"
+    part = part[: line.start()] + packed + part[line.end() :]
+    part = _rewrite_job(part, original | {"code": code}, job, defaults).replace(packed, line[0])
+    if read_object(part).get("code") != original["code"]:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    return part
 
 
 def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:

@@ -27,6 +27,7 @@ def controller(node: NodeContext) -> GitOpsController:
         clock=node.clock,
         egress=node.egress,
         folder=node.data_dir / FOLDER,
+        contents=node.dispatch.contents,
     )
 
 

@@ -201,6 +201,7 @@ async def test_a_failing_repository_records_its_error_and_others_are_synced(
         clock=door.clock,
         egress=door.opener.egress,
         folder=tmp_path,
+        contents=door.context.dispatch.contents,
     )
     async with running(syncer.run()):
         await until(lambda: all(view.sync_state(name).fault == "injected" for name in NAMES))
