@@ -640,6 +640,13 @@ OTHER_TESTS = {
         "test_a_rule_with_too_many_jobs_opens_an_incident",
     ),
     "WATCHED_FILES": ("features/triggers/test_new_files.py", "test_too_many_files_raise_an_alarm"),
+    **dict.fromkeys(
+        ("ATTACHMENTS", "ATTACHMENTS_SIZE"),
+        (
+            "features/notifications/test_attachments_cluster.py",
+            "test_files_that_cannot_be_attached_are_named",
+        ),
+    ),
     "REPOSITORY_FILES": (
         "features/gitops/test_sync_integration.py",
         "test_a_repository_over_a_limit_is_not_read",

@@ -18,11 +18,11 @@ from app.features.notifications.excerpts import one_line, printable
 from app.features.notifications.grouping import job_name_of
 from app.features.notifications.layout import Layout
 from app.features.notifications.outstanding_work import OutstandingWork, outstanding_work
-from app.features.notifications.routing import runbooks
+from app.features.notifications.routing import attaching_rules, runbooks
 from app.features.notifications.rules import rules_of
 from app.features.notifications.run_facts import RunFacts, read_run_facts
 from app.features.notifications.schemas import IncidentSummary
-from app.features.notifications.sending import NotificationContent, console_page_url
+from app.features.notifications.sending import Attachment, NotificationContent, console_page_url
 from app.features.notifications.tracking import CAUSE_MAX
 from app.features.tracing.wiring import trace_url
 from app.features.work.selection import with_downstream
@@ -95,7 +95,8 @@ class MessageRenderer:
                 lambda: outstanding_work(node.history, node.view, jobs, incident),
                 OutstandingWork(days=("unknown; see chronosctl run outstanding",)),
             )
-        self._runbooks = runbooks(node.view, incident, rules_of(node.view), message)
+        self._rules = rules_of(node.view)
+        self._runbooks = runbooks(node.view, incident, self._rules, message)
 
     def render(self) -> NotificationContent:
         incident, message = self._incident, self._message
@@ -110,6 +111,7 @@ class MessageRenderer:
             else ""
         )
         rows = self._job_rows() | self._run_rows(facts) | self._time_rows()
+        files, rows["Not attached"] = self._attachments()
         new_lines = facts.new_lines and f"(new since the last success)\n{facts.new_lines}"
         mail_to = incident.mail_output if isinstance(incident.mail_output, str) else ""
         layout = Layout(
@@ -141,7 +143,21 @@ class MessageRenderer:
             predates_keys=not (incident.first_us or self._is_success),
             recipients=tuple(mail_to.replace(",", " ").split()),
             links=tuple(url for _, url in layout.links),
+            attachments=files,
         )
+
+    def _attachments(self) -> tuple[tuple[Attachment, ...], str]:
+        """Return the run's files that rules attach, and a text about those that are left out."""
+        message, run = self._message, self._run
+        is_repeated = message.news is NotificationReason.REMINDER
+        if not run or is_repeated or (self._is_over and not self._is_success):
+            return (), ""
+        if not (rules := attaching_rules(self._view, self._incident, self._rules, message, run)):
+            return (), ""
+        from app.features.notifications.rule_attachments import attachments_of  # seldom needed
+
+        found = _optional(lambda: attachments_of(self._node, rules, run, message.channel), None)
+        return (found.files, found.left_out) if found else ((), "the files could not be read")
 
     def _subject(self) -> str:
         """Fill in the channel's subject. A message that lacks one of its fields keeps its title."""

@@ -17,7 +17,7 @@ from app.features.notifications.outbox import Outbox
 from app.features.notifications.rules import Rule
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
-from engine.core.ids import Instant, JobId
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
@@ -78,6 +78,26 @@ def runbooks(view: View, incident: Incident, rules: Sequence[Rule], message: Mes
         if message.channel in _channels(view, rule, names, incident, message.made_us)
     }
     return sorted(links)
+
+
+def attaching_rules(
+    view: View, incident: Incident, rules: Sequence[Rule], message: Message, run: ExecutionId
+) -> list[Rule]:
+    """Return the rules with `attach` that report the job of a run to a message's channel."""
+    rules, now = [rule for rule in rules if rule.spec.attach], message.made_us
+    if not rules:
+        return []
+    jobs = {key for key, job in incident.affected.items() if job.execution_id == run}
+    jobs = jobs or {*incident.root_jobs[:1]}
+    return [
+        rule
+        for rule in rules
+        if jobs.intersection(_reported_jobs(view, rule, incident, now) or ())
+        and any(
+            message.channel in _channels(view, rule, names, incident, now)
+            for names in filter(None, (rule.spec.channels, rule.spec.escalate_to))
+        )
+    ]
 
 
 class Router:

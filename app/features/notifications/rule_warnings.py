@@ -55,8 +55,8 @@ def _lost_effect(spec: RuleSpec) -> tuple[str, str] | None:
     if spec.quiet:
         return "quiet", "cannot hold back alerts in its quiet hours"
     adds_alerts = spec.done_by or spec.longer_than or spec.objective or {*spec.on} - {*_BUILT_IN.on}
-    adds_handling = spec.escalate_to or spec.remind_every or spec.runbook or spec.incident_per_job
+    handling = spec.escalate_to, spec.remind_every, spec.runbook, spec.incident_per_job, spec.attach
     narrows = spec.jobs or spec.tags or not spec.has_default_alerts
-    if spec.channels and narrows and not (adds_alerts or adds_handling):
+    if spec.channels and narrows and not (adds_alerts or any(handling)):
         return "channels", "does not limit which alerts its channels get"
     return None

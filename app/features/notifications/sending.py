@@ -42,11 +42,12 @@ class Undelivered(ChronosError):
 
 
 class Attachment(NamedTuple):
-    """A file that is sent with a notification."""
+    """A file that is sent with a notification. With `is_mail_only`, Apprise does not get it."""
 
     name: str
     media_type: str
     data: bytes
+    is_mail_only: bool = False
 
 
 class Operation(Enum):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -33,6 +34,14 @@ def setup(node: NodeContext) -> None:
     node.hooks.protocols["notification"] = notification_protocol(node.get(sender))
     node.hooks.resource_checks.append(_warn_about_channels)
     node.hooks.resource_checks.append(partial(_warn_about_rules, node))
+    node.hooks.resource_checks.append(partial(_check_attachments, node))
+
+
+async def _check_attachments(node: NodeContext, documents: Sequence[ValidatedResource]) -> None:
+    if any(document.kind == "rule" and document.body.get("attach") for document in documents):
+        from app.features.notifications.rule_attachments import check_channels  # not at start-up
+
+        await asyncio.to_thread(check_channels, node.view, documents)
 
 
 async def _warn_about_rules(node: NodeContext, documents: Sequence[ValidatedResource]) -> None:

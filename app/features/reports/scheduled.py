@@ -143,6 +143,7 @@ def run_report_job(
             file_name(order.kind, parameters.until_us, rendered.suffix),
             rendered.media,
             rendered.data,
+            is_mail_only=True,
         )
         try:
             node.get(sender).send_to_channel(channel, _message(node, request, report, file))

@@ -230,6 +230,8 @@ PLUGIN_MESSAGE: Final = _run(4 * MIB, BYTES, "the input or output of a plugin")
 VAULT_VALUE: Final = _run(64 * KIB, BYTES, "a value from a secret store")
 FORECAST_JOBS: Final = _run(1_000, "jobs", "the forecast of an alert rule's deadline")
 WATCHED_FILES: Final = _run(250_000, "files", "a trigger that watches files")
+ATTACHMENTS: Final = _run(20, "files", "the runs' files in one message")
+ATTACHMENTS_SIZE: Final = _run(10 * MIB, BYTES, "the runs' files in one message")
 REPOSITORY_FILES: Final = _run(20_000, "files", "one Git sync")
 REPOSITORY_SIZE: Final = _run(64 * MIB, BYTES, "one Git sync")
 

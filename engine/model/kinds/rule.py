@@ -88,6 +88,11 @@ class RuleSpec(Spec):
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     runbook: Annotated[str, Field(max_length=500)] = ""
     """The URL of instructions, to which the alerts link."""
+    attach: Annotated[
+        tuple[Annotated[str, Field(min_length=1, max_length=1_000)], ...], Field(max_length=20)
+    ] = ()
+    """The files of the run to attach to its message, such as chart.png or *.csv. The channels must
+    be able to carry files, as email can."""
     incident_per_job: bool = False
     """Give each job its own incident, even if others have its cause."""
     enabled: bool = True
@@ -132,6 +137,12 @@ class RuleSpec(Spec):
     def _check_escalation(self) -> RuleSpec:
         if bool(self.escalate_after) != bool(self.escalate_to):
             raise ValueError("escalate_after and escalate_to must be set together")
+        return self
+
+    @model_validator(mode="after")
+    def _check_attach(self) -> RuleSpec:
+        if self.attach and not self.channels:
+            raise ValueError("attach needs channels; name those that should receive the files")
         return self
 
     @model_validator(mode="after")

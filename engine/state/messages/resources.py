@@ -94,6 +94,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         """Return the required log format level. Some fields need a higher one than their kind."""
         if any(draft.kind == NAMESPACE and "allowed_machines" in draft.body for draft in self.save):
             return 7, "the field allowed_machines of a namespace"
+        if any(draft.kind == "rule" and "attach" in draft.body for draft in self.save):
+            return 7, "the field attach of a rule"
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"

@@ -10,6 +10,7 @@ import logging
 import re
 import subprocess
 import sys
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,6 +21,7 @@ from app.features.notifications.markup import break_mentions_and_links, escape_m
 from app.features.notifications.on_call_services import on_call_service
 from app.features.notifications.sending import (
     CHANNEL_BACKENDS,
+    Attachment,
     NotificationContent,
     Operation,
     Undelivered,
@@ -53,6 +55,7 @@ class _AppriseRequest(msgspec.Struct):
     body: str
     kind: str
     route: Route
+    files: tuple[Attachment, ...] = ()
 
 
 class _AppriseFailure(msgspec.Struct):
@@ -82,8 +85,41 @@ def send(address: str, note: NotificationContent) -> None:
     """Send one notification through an Apprise subprocess."""
     if missing_extra := lacks("notify"):
         raise Undelivered(missing_extra)
+    files = tuple(file for file in note.attachments if not file.is_mail_only)
     for url, kind in _calls(address, note):
-        _run(_AppriseRequest(url, kind=kind, route=current_route(), **escaped_message(url, note)))
+        try:
+            _run(_request(url, kind, note, files))
+        except Undelivered as error:
+            if not (files and error.is_final):
+                raise
+            names = ", ".join(file.name for file in files)
+            text = f"The service refused {names}, so nothing is attached.\n\n{note.text}"
+            _run(_request(url, kind, note._replace(text=text), ()))
+
+
+def _request(
+    address: str, kind: str, note: NotificationContent, files: tuple[Attachment, ...]
+) -> _AppriseRequest:
+    message = escaped_message(address, note)
+    return _AppriseRequest(address, message["title"], message["body"], kind, current_route(), files)
+
+
+@lru_cache(256)
+def takes_attachments(scheme: str) -> bool:
+    """Return whether Apprise can send files to a service. The first call blocks for seconds.
+
+    Raises:
+        Undelivered: Apprise is not installed, or did not respond.
+    """
+    if missing_extra := lacks("notify"):
+        raise Undelivered(missing_extra)
+    try:
+        done = subprocess.run(
+            program(__name__, scheme), capture_output=True, timeout=TIMEOUT_S, check=True
+        )
+    except (subprocess.SubprocessError, OSError):
+        raise Undelivered(f"Apprise could not check whether {scheme}:// carries files") from None
+    return done.stdout.strip().endswith(b"True")
 
 
 def _calls(address: str, note: NotificationContent) -> list[tuple[str, str]]:
@@ -136,6 +172,12 @@ def escaped_message(address: str, note: NotificationContent) -> dict[str, str]:
     return {"title": title, "body": escape(note.text, note.links)}
 
 
+def _print_attachment_support(scheme: str) -> None:
+    from apprise.plugins import N_MGR
+
+    sys.stdout.write(str(scheme in N_MGR and bool(N_MGR[scheme].attachment_support)))
+
+
 def _main() -> None:
     """Send the message on standard input."""
     from app.features.notifications.confinement import Confinement
@@ -156,6 +198,7 @@ def _main() -> None:
 def _notify(order: _AppriseRequest) -> str:
     """Send a message with Apprise, and return the error, or "" on success."""
     import apprise
+    from apprise.attachment.memory import AttachMemory
 
     service = apprise.Apprise()
     if not service.add(order.address):
@@ -164,11 +207,13 @@ def _notify(order: _AppriseRequest) -> str:
     if order.kind == "success" and plugin.secure_protocol in ("opsgenie", "jira") and plugin.alias:
         return _close_by_alias(plugin, order.body)
     errors = ["the service did not accept the message"]
+    files = [AttachMemory(file.data, file.name, file.media_type) for file in order.files]
     is_sent = service.notify(
         title=order.title,
         body=order.body,
         body_format=apprise.NotifyFormat.TEXT,  # escaped for services that expect HTML
         notify_type=order.kind,
+        attach=files or None,
         log_callback=lambda entry, _: errors.append(entry.message),
         log_level=logging.WARNING,
     )
@@ -194,4 +239,7 @@ def _close_by_alias(plugin: Any, note: str) -> str:
 
 
 if __name__ == "__main__":
-    _main()
+    if sys.argv[1:]:
+        _print_attachment_support(sys.argv[1])
+    else:
+        _main()
