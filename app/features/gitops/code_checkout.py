@@ -17,6 +17,8 @@ from engine.files.names import IGNORE_FILES, name_problem, printable
 
 _LFS_POINTER: Final = b"version https://git-lfs.github.com/spec/"
 _LINK_BYTES_MAX: Final = 4_096
+_ENTRIES_PER_PACKED_FILE: Final = 10
+"""Bounds the empty files that are created before the ignore files are applied."""
 
 
 class CodeCheckout:
@@ -48,7 +50,9 @@ class CodeCheckout:
             OSError: it cannot be written.
         """
         within = [f"{self._path}/"] if self._path else []
-        entries = self._git.entries(self._tree, *within, *outer_ignore_files(self._path))
+        entries = [*self._git.entries(self._tree, *within, *outer_ignore_files(self._path))]
+        if len(entries) > _ENTRIES_PER_PACKED_FILE * limits.CODE_FILES.maximum:
+            raise _refusal(f"the folder {limits.CODE_FILES.reason}", "name a smaller folder")
         (self._root / ".git").mkdir()  # marks how far up the ignore files apply
         self.folder.mkdir(parents=True, exist_ok=True)
         links = []

@@ -24,6 +24,7 @@ def may_have_documents(data: bytes) -> bool:
     text = _loose_text(data)
     return any(map(_is_our_kind, {*_KIND.findall(text)})) or (
         _has_field(text, "name")
+        and not _has_field(text, "apiVersion")
         and _has_field(text, "schedule|code")
         and _has_field(text, "command|webhook|dispatch|nodes")
     )

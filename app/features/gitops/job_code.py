@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import shlex
 import shutil
+import time
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from tempfile import mkdtemp
@@ -23,6 +25,8 @@ from engine.model.repository_sync import SyncedResource
 from engine.state.view import View
 
 PACK: Final = "app.features.gitops.packing:pack_folder"
+ABANDONED_S: Final = 86_400
+_SCRATCH: Final = "packing-"
 _PATH_HINT: Final = "name a folder of the repository, relative to the document, and not a link"
 
 
@@ -60,6 +64,7 @@ class CodePacker:
             elif source.code:
                 folders.setdefault(source.code, []).append(source)
         if folders:
+            await asyncio.to_thread(_delete_abandoned, self._folder)
             async with WorkerProcess(PACK, PackedJobs, self._folder) as worker:
                 for folder, sources in folders.items():
                     await self._pack_folder(worker, plan, folder, sources)
@@ -73,7 +78,7 @@ class CodePacker:
         sources: Iterable[CommitDocument],
     ) -> None:
         documents = {source.key: source.document for source in sources}
-        scratch = mkdtemp(prefix="packing-", dir=self._folder)
+        scratch = mkdtemp(prefix=_SCRATCH, dir=self._folder)
         try:
             request = PackRequest(self._checkout, plan.commit, folder, documents, scratch)
             async for batch in worker.request(request):
@@ -116,6 +121,14 @@ class CodePacker:
     def _drop(self, plan: Plan, source: CommitDocument, problem: Problem) -> None:
         del plan.wanted[source.key]
         self._problems.append(with_source_file(problem, [source]))
+
+
+def _delete_abandoned(folder: Path) -> None:
+    """Delete the copies that remained when the node was killed while it packed."""
+    for scratch in folder.glob(f"{_SCRATCH}*"):
+        with suppress(OSError):  # a preview may be deleting its own
+            if time.time() - scratch.stat().st_mtime > ABANDONED_S:
+                shutil.rmtree(scratch)
 
 
 def _lock_hint(source: CommitDocument, folder: CodeFolder) -> str:

@@ -22,7 +22,7 @@ def pack_folder(folder: Path, request: PackRequest) -> Iterator[PackedJobs]:
         with open_repository(folder, request.checkout) as git:
             checkout = CodeCheckout(git, request.folder.tree, root, request.folder.path)
             checkout.write()
-    except (InvalidDocument, OSError) as error:
+    except Exception as error:  # whatever a folder holds, the other folders are still packed
         yield _failure([*request.documents], error, root)
         return
     groups: dict[Hashable, list[str]] = {}
@@ -36,19 +36,20 @@ def pack_folder(folder: Path, request: PackRequest) -> Iterator[PackedJobs]:
                 packed = pack(
                     checkout.folder, commands, archive, resolve=convert_lock, commit=request.commit
                 )
-        except (InvalidDocument, OSError) as error:
+        except Exception as error:  # such as for a value of the wrong type in pyproject.toml
             yield _failure(keys, error, root)
         else:
             left_out = checkout.left_out | packed.selection.left_out
             yield PackedJobs(keys, str(path), packed.code, left_out)
 
 
-def _failure(keys: list[str], error: InvalidDocument | OSError, root: Path) -> PackedJobs:
+def _failure(keys: list[str], error: Exception, root: Path) -> PackedJobs:
     """Describe an error without the temporary path, so that it is the same at each sync."""
-    if isinstance(error, OSError):
-        problem = Problem("code", f"the folder cannot be packed: {error.strerror}")
-    else:
+    if isinstance(error, InvalidDocument):
         problem = error.problems[0]
+    else:
+        cause = error.strerror if isinstance(error, OSError) else repr(error)
+        problem = Problem("code", f"the folder cannot be packed: {cause}")
     reason = problem.reason.replace(f"{root}/", "").replace(str(root), "the repository")
     return PackedJobs(
         keys, problem=Problem("code", reason, problem.hint), needs_lock=isinstance(error, NotLocked)

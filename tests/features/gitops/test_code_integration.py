@@ -130,6 +130,7 @@ async def test_only_a_change_of_the_packed_files_makes_a_version(tmp_path, monke
 
 async def test_a_projects_own_files_do_not_break_the_sync(tmp_path):
     own = {"chart.yaml": "a: {{ b }}: [", "model.yml": "kind: forest", "bad.json": "{'"}
+    own["cron.yaml"] = "apiVersion: v1\nkind: CronJob\nname: {{ a }}: [\nschedule: a\ncommand: b"
     async with synced_repository(tmp_path) as (forge, node):
         (forge.tree / "link.yaml").symlink_to("model.yml")
         forge.commit(own | {"a.yaml": job("a"), "b.yaml": job("b"), "w.yaml": WORKFLOW})
@@ -164,6 +165,7 @@ async def test_nothing_outside_the_folder_is_packed(tmp_path):
         ("bad", {"bad/.gitignore": "x", "bad/.chronosignore": "*"}, " bad has no files"),
         ("bad", {"bad/requirements.txt": "tiny"}, "run chronosctl job lock -f b.yaml, and commit"),
         ("bad", {"bad/requirements.txt": "-r ../../x.txt"}, "leads out of the repository"),
+        ("bad", {"bad/pyproject.toml": "project = 3"}, "cannot be packed"),
         ("bad", {"bad/m": "version https://git-lfs.github.com/spec/v1\noid"}, "Git LFS"),
     ],
 )
