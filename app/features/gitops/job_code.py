@@ -89,22 +89,23 @@ class CodePacker:
 
     async def _accept(self, plan: Plan, folder: CodeFolder, packed: PackedJobs) -> None:
         sources = [plan.wanted[key] for key in packed.keys]
+        code = Code(digest=packed.digest, commit=plan.commit)
         for source in sources:
-            if packed.code and source.synced_version and self._has(source, packed.code):
+            if packed.digest and source.synced_version and self._has(source, code):
                 del plan.wanted[source.key]  # only files that are not packed have changed
                 plan.moved[source.key] = SyncedResource(source.synced_version, source.digest)
-            elif packed.code:
-                document = source.document | {"code": code_document(packed.code)}
+            elif packed.digest:
+                document = source.document | {"code": code_document(code)}
                 plan.wanted[source.key] = source._replace(document=document)
             elif packed.problem:
                 hint = _lock_hint(source, folder) if packed.needs_lock else packed.problem.hint
                 self._drop(plan, source, replace(packed.problem, hint=hint))
         for name, reason in packed.left_out.items():
             plan.warn(f"{Path(folder.path, name)} is left out of the code, because {reason}")
-        if packed.code:
+        if packed.digest:
             changed = (source for source in sources if source.key in plan.wanted)
             for namespace in {source.name.partition("/")[0] for source in changed}:
-                content = ContentId(Area.CODE, namespace, packed.code.digest)
+                content = ContentId(Area.CODE, namespace, packed.digest)
                 await asyncio.to_thread(self._store, content, Path(packed.archive))
 
     def _has(self, source: CommitDocument, code: Code) -> bool:

@@ -7,7 +7,6 @@ from typing import Any
 import msgspec
 
 from engine.core.errors import Problem
-from engine.model.jobs.code import Code
 
 
 class Checkout(msgspec.Struct, frozen=True, kw_only=True):
@@ -75,14 +74,14 @@ class PackRequest(msgspec.Struct, frozen=True):
 
 
 class PackedJobs(msgspec.Struct, frozen=True):
-    """The code of some jobs and the path of its archive, or else a problem.
+    """The path and the hash of some jobs' archive, or else a problem.
 
     With `needs_lock`, the user has to save a lock of the packages in the folder.
     """
 
     keys: list[str]
     archive: str = ""
-    code: Code | None = None
+    digest: str = ""
     left_out: dict[str, str] = {}  # a struct copies its default
     problem: Problem | None = None
     needs_lock: bool = False

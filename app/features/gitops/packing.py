@@ -40,7 +40,7 @@ def pack_folder(folder: Path, request: PackRequest) -> Iterator[PackedJobs]:
             yield _failure(keys, error, root)
         else:
             left_out = checkout.left_out | packed.selection.left_out
-            yield PackedJobs(keys, str(path), packed.code, left_out)
+            yield PackedJobs(keys, str(path), packed.code.digest, left_out)
 
 
 def _failure(keys: list[str], error: Exception, root: Path) -> PackedJobs:
