@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any, Final, Literal, TypeAlias
@@ -182,6 +183,29 @@ class Tile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 FULL_WIDTH: Final = Tile(part=-1, width=GRID_COLUMNS, height=260)
 
 
+class ShownFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The file of a run that a section shows. Its text or its rows are in the section itself.
+
+    Attributes:
+        kind: how it is shown. With `none`, the section's text says why it is not.
+        date: the date of the run's work.
+        image: the content of an image, which has `media_type`. It has not been decoded.
+    """
+
+    job: str
+    name: str
+    kind: Literal["image", "table", "markdown", "text", "none"]
+    date: str = ""
+    execution_id: str = ""
+    media_type: str = ""
+    image: bytes = b""
+
+    @property
+    def image_url(self) -> str:
+        """The image as a data URL."""
+        return f"data:{self.media_type};base64,{b64encode(self.image).decode()}"
+
+
 class Section(msgspec.Struct, frozen=True, kw_only=True):
     """A titled section of a report, with text, charts, tables and preformatted code.
 
@@ -195,6 +219,7 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     code: str = ""
     leading: bool = False
     tile: Tile | msgspec.UnsetType = msgspec.UNSET
+    file: ShownFile | msgspec.UnsetType = msgspec.UNSET
 
     @property
     def layout(self) -> Tile:
@@ -233,6 +258,14 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     def tables(self) -> tuple[Table, ...]:
         """Return all of the report's tables, in order."""
         return tuple(table for section in self.sections for table in section.tables)
+
+    def images(self) -> dict[str, ShownFile]:
+        """Return the images in a data export, by the name of the table that describes each."""
+        return {
+            section.tables[-1].name: section.file
+            for section in self.sections
+            if section.file and section.file.image and section.tables
+        }
 
     def in_reading_order(self) -> Report:
         """Return the report with its leading sections first."""

@@ -38,7 +38,7 @@ LIBRARIES: Final = {
     ),
     "analytics": ("sklearn", "statsmodels", "pandas"),
     "search": ("huggingface_hub", "onnxruntime", "tokenizers"),
-    "reports": ("plotly", "pymupdf_fonts", "reportlab", "xlsxwriter"),
+    "reports": ("markdown_it", "plotly", "pymupdf_fonts", "reportlab", "xlsxwriter"),
     "notify": ("apprise",),
     "grpc": ("grpc", "grpc_reflection", "google"),
     "aws": ("botocore",),

@@ -126,6 +126,7 @@ class ReportView:
             )
         for table in section.tables:
             _table(table, section)
+        _image_or_text(section)
 
     def _actions(self, parts: list[int]) -> None:
         for part in parts:
@@ -135,6 +136,21 @@ class ReportView:
                 open_in_sql(self._console, query["sql"], query["parameters"], f"Open{name} in SQL")
             if self._editor:
                 self._editor.menu(part, f"Edit{name or ' tile'}")
+
+
+def _image_or_text(section: Section) -> None:
+    """Show a job's file. Only the browser decodes an image, and Markdown loads none."""
+    file = section.file
+    if file and file.image:
+        st.image(file.image_url, alt=file.name)
+    elif file and section.code:
+        with st.container(height=section.layout.height, border=False):
+            if file.kind == "markdown":
+                st.markdown(
+                    section.code.replace("![", "!\u200b[").replace("$", r"\$"), anchors=False
+                )
+            else:
+                st.code(section.code, language=None)
 
 
 def _table(table: Table, section: Section) -> None:

@@ -647,6 +647,13 @@ OTHER_TESTS = {
             "test_files_that_cannot_be_attached_are_named",
         ),
     ),
+    **dict.fromkeys(
+        ("REPORT_IMAGES", "REPORT_FILE_TEXT"),
+        (
+            "features/reports/test_pinned_files_cluster.py",
+            "test_each_block_has_its_file_or_says_why_not",
+        ),
+    ),
     "REPOSITORY_FILES": (
         "features/gitops/test_sync_integration.py",
         "test_a_repository_over_a_limit_is_not_read",

@@ -40,7 +40,7 @@ section{grid-column:span var(--width,12)}.tile{border:1px solid var(--line);bord
 padding:14px 16px;margin-top:16px;overflow-wrap:anywhere}.tile h2{font-size:16px;margin:0}
 .tile figcaption{margin-top:0;font-weight:400}.wide{overflow-wrap:normal}
 @media screen{.tile .wide{max-height:var(--height)}}
-pre{white-space:pre-wrap}
+pre{white-space:pre-wrap}img{max-width:100%;background:#fff}
 figure{margin:0}.chart text{fill:var(--grey)!important;font-family:inherit!important}
 .main-svg{background:none!important}.chart .bg{fill:none!important}
 .hoverlayer text{fill:var(--text)!important}
@@ -87,10 +87,22 @@ def _section(section: Section, empty_text: str) -> str:
         chart_html(chart, section.layout.height) for chart in section.charts if chart.labels
     )
     tables = "".join(_table(table, empty_text) for table in section.tables)
-    code = f"<pre>{escape(section.code)}</pre>" if section.code else ""
+    code = _image_or_text(section)
     size = f"--width:{section.layout.width};--height:{section.layout.height}px"
     tile = f' class="tile" style="{size}"' if section.tile else ""
     return f"<section{tile}><h2>{escape(section.title)}</h2>{prose}{charts}{tables}{code}</section>"
+
+
+def _image_or_text(section: Section) -> str:
+    file = section.file
+    if file and file.image:  # as an image, an SVG file runs no script
+        return f'<img src="{escape(file.image_url)}" alt="{escape(file.name)}">'
+    if file and file.kind == "markdown":
+        from markdown_it import MarkdownIt  # few reports need it
+
+        parser = MarkdownIt("js-default").disable("image")  # this preset escapes all HTML
+        return f'<div class="wide">{parser.render(section.code)}</div>'
+    return f"<pre>{escape(section.code)}</pre>" if section.code else ""
 
 
 def _table(table: Table, empty_text: str) -> str:

@@ -11,11 +11,13 @@ from msgspec.structs import replace
 from reportlab.lib.pagesizes import A4
 from reportlab.lib.styles import ParagraphStyle
 from reportlab.lib.units import mm
+from reportlab.lib.utils import ImageReader
 from reportlab.pdfbase.pdfmetrics import stringWidth
 from reportlab.pdfgen.canvas import Canvas
 from reportlab.platypus import (
     CondPageBreak,
     Flowable,
+    Image,
     KeepInFrame,
     Paragraph,
     SimpleDocTemplate,
@@ -26,7 +28,7 @@ from reportlab.platypus import (
 from reportlab.platypus import Table as Grid
 
 from analytics.charts.units import format_cell
-from analytics.reports.document import GRID_COLUMNS, Report, Section, Table
+from analytics.reports.document import GRID_COLUMNS, Report, Section, ShownFile, Table
 from analytics.reports.renderers.pdf_chart import GREY, RULE, chart_drawing
 from analytics.reports.renderers.pdf_text import (
     BOLD,
@@ -49,6 +51,8 @@ TABLE_START_HEIGHT: Final = 70.0
 """The room that a table's title, header and first rows need, in points."""
 POINTS_PER_PIXEL: Final = 0.42
 ROW_HEIGHT_PX: Final = 26
+IMAGE_PIXELS_MAX: Final = 25_000_000
+"""A larger image is not decoded, because a small file can expand to gigabytes."""
 TILE_PADDING: Final = 6
 TILE_HEIGHT_MAX: Final = A4[1] - 50 * mm
 TEXT: Final = ParagraphStyle("text", fontName=REGULAR, fontSize=10, leading=14, spaceBefore=6)
@@ -116,7 +120,7 @@ def _figures(report: Report) -> Grid:
 def _row(sections: list[Section], empty_text: str) -> list[Flowable]:
     """Lay out a row of the grid. Only a section of full width can continue on the next page."""
     first = sections[0]
-    if not first.tile or (first.layout.width == GRID_COLUMNS and first.tables):
+    if not first.tile or (first.layout.width == GRID_COLUMNS and (first.tables or first.code)):
         return _section(first, empty_text, CONTENT_WIDTH)
     inner = CONTENT_WIDTH - 12  # the page's frame has a padding
     widths = [inner * section.layout.width / GRID_COLUMNS for section in sections]
@@ -175,6 +179,8 @@ def _section(section: Section, empty_text: str, width: float) -> list[Flowable]:
         if part.title != section.title:
             story.append(_paragraph(part.title, NAME))
         story.append(_grid(part, width) if part.rows else _paragraph(empty_text, META))
+    if section.file and section.file.image:
+        story.append(_image(section.file, width))
     if section.code:
         lines = (
             part
@@ -183,6 +189,20 @@ def _section(section: Section, empty_text: str, width: float) -> list[Flowable]:
         )
         story.append(XPreformatted(markup("\n".join(lines), MONOSPACE), CODE))
     return story
+
+
+def _image(file: ShownFile, width: float) -> Flowable:
+    """Fit an image into a width and into half a page. One that cannot be drawn gets a note."""
+    try:
+        reader = ImageReader(io.BytesIO(file.image))
+        across, down = reader.getSize()
+        is_drawable = across * down <= IMAGE_PIXELS_MAX and bool(reader.getRGBData())
+    except Exception:  # each decoder has its own errors, and there is none for SVG
+        is_drawable = False
+    if not is_drawable:
+        return _paragraph("This image cannot be shown in a PDF. Export HTML to see it.", META)
+    scale = min(width / across, TILE_HEIGHT_MAX / 2 / down, 1)
+    return Image(io.BytesIO(file.image), across * scale, down * scale, hAlign="LEFT")
 
 
 def _column_groups(table: Table, width: float) -> list[Table]:

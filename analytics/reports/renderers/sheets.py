@@ -13,9 +13,10 @@ from typing import Final
 import xlsxwriter
 from msgspec.structs import replace
 from xlsxwriter.format import Format
+from xlsxwriter.image import Image
 from xlsxwriter.worksheet import Worksheet
 
-from analytics.reports.document import Cell, Report, Table
+from analytics.reports.document import Cell, Report, ShownFile, Table
 from analytics.reports.renderers.sheet_charts import DATA_SHEET, add_charts, title_with_unit
 from analytics.reports.wording import local_period, scope_text
 from engine.model.saved_query import distinct_names
@@ -61,8 +62,11 @@ def xlsx(report: Report) -> bytes:
             DATA_SHEET,
             *(table.name[:NAME_MAX].lower() for table in report.tables()),
         ]
+        images = report.images()
         for name, table in zip(distinct_names(names)[2:], report.tables(), strict=True):
-            _fill_sheet(book.add_worksheet(name), table, bold, formats)
+            _fill_sheet(sheet := book.add_worksheet(name), table, bold, formats)
+            if file := images.get(table.name):
+                _add_image(sheet, len(table.rows) + 2, file)
         charts = [
             replace(chart, title=f"{section.title}: {chart.title}") if section.tile else chart
             for section in report.sections
@@ -71,6 +75,15 @@ def xlsx(report: Report) -> bytes:
         ]
         add_charts(book, summary, free_row + 1, charts)
     return sink.getvalue()
+
+
+def _add_image(sheet: Worksheet, row: int, file: ShownFile) -> None:
+    try:
+        image = Image(io.BytesIO(file.image))
+    except Exception:  # a damaged header causes various errors
+        sheet.write_string(row, 0, "This image cannot be shown in Excel. Export HTML to see it.")
+    else:
+        sheet.insert_image(row, 0, image, {"description": file.name})
 
 
 def _fitted(text: str) -> str:
@@ -106,7 +119,8 @@ def _summary(sheet: Worksheet, report: Report, bold: Format, formats: dict[str, 
         head |= {"From": since, "Until": until, "Time zone": report.zone, **report.filters}
     else:
         head["Data"] = scope_text(report)
-    head |= {section.title: section.code for section in report.sections if section.code}
+    with_code = (section for section in report.sections if section.code and not section.file)
+    head |= {section.title: section.code for section in with_code}
     for row, (name, value) in enumerate(head.items(), 1):
         sheet.write_string(row, 0, name)
         _write_cell(sheet, row, 1, value, "time" if name in ("From", "Until") else "text", formats)

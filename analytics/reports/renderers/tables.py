@@ -38,11 +38,15 @@ def parquet(table: Table) -> bytes:
 
 
 def zip_tables(report: Report, suffix: str, write: Callable[[Table], bytes]) -> bytes:
-    """Return a reproducible zip archive with one file for each table of a report."""
+    """Return a reproducible zip archive with one file for each table and image of a report."""
     sink = io.BytesIO()
     with zipfile.ZipFile(sink, "w", zipfile.ZIP_DEFLATED) as archive:
         for table in report.tables():
             entry = zipfile.ZipInfo(f"{table.name}.{suffix}")
             entry.compress_type = zipfile.ZIP_DEFLATED
             archive.writestr(entry, write(table))
+        for name, file in report.images().items():
+            image_suffix = file.media_type.removeprefix("image/").removesuffix("+xml")
+            entry = zipfile.ZipInfo(f"{name.removesuffix('.file')}.{image_suffix}")
+            archive.writestr(entry, file.image)
     return sink.getvalue()

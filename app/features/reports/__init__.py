@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("notifications", "sql"),
+    requires=("files", "notifications", "sql"),
     routes=(
         Routes("api:router", under=("/api/v1/reports", "/api/v1/executions/*/report")),
         Routes("query_api:router", under=("/api/v1/sql/report",)),

@@ -20,10 +20,10 @@ from app.features.sql.saved_queries import (
 from app.formats.definitions import read_yaml
 from engine.core.clock import DAY_US, WEEK_US, from_datetime, to_datetime
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import Instant
+from engine.core.ids import Instant, qualified_ref
 from engine.model.jobs.job import Document
 from engine.model.kinds import ValidatedResource
-from engine.model.kinds.report import ReportPart, ReportSpec
+from engine.model.kinds.report import PinnedFile, ReportPart, ReportSpec
 from engine.model.resource import Resource
 from engine.model.run_view import RunView
 from engine.state.view import View
@@ -34,11 +34,11 @@ FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
 
 
 class Definition(NamedTuple):
-    """A report's parts with their queries or views, and the users' resources behind them."""
+    """A report's parts with their queries, views or files, and the resources behind them."""
 
     title: str
     whole_days: bool
-    parts: list[tuple[ReportPart, Query | RunView]]
+    parts: list[tuple[ReportPart, Query | RunView | PinnedFile]]
     resources: list[Resource]
 
 
@@ -78,9 +78,12 @@ def find_definition(view: View, ref: str) -> Definition | None:
             return None
         part = ReportPart.model_construct(query=name)
         spec = ReportSpec(title=query.title, queries=(part,))
-    parts: list[tuple[ReportPart, Query | RunView]] = []
+    parts: list[tuple[ReportPart, Query | RunView | PinnedFile]] = []
     for index, part in enumerate(spec.queries):
-        if (source := part.view or _query_in(view, namespace, part.query)) is None:
+        source = (
+            part.view or _pinned_file(part, namespace) or _query_in(view, namespace, part.query)
+        )
+        if source is None:
             raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query)])
         parts.append((part, source))
     resources = [
@@ -123,6 +126,12 @@ def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> N
         and not _query_in(view, item.namespace, part.query)
     ]
     InvalidDocument.raise_if_any(problems)
+
+
+def _pinned_file(part: ReportPart, namespace: str) -> PinnedFile | None:
+    """Return a part's file with the full name of its job."""
+    file = part.file
+    return file and file.model_copy(update={"job": qualified_ref(file.job, namespace)})
 
 
 def _query_in(view: View, namespace: str, name: str) -> Query | None:

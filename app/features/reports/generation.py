@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
+from pathlib import PurePosixPath
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -36,6 +37,7 @@ from app.api.job_lookup import unknown_job
 from app.api.problems import Refusal, not_found
 from app.features.reports.definitions import Definition, list_definitions
 from app.features.reports.filters import filtered_sql, row_filters, sql_in_period
+from app.features.reports.pinned_files import PinnedFiles, with_description
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
@@ -50,7 +52,7 @@ from engine.history.export.exporter import export_progress
 from engine.history.readable import fetch_one
 from engine.history.retention.window import window_notice
 from engine.model.kinds.query import is_level_6_chart
-from engine.model.kinds.report import ReportPart
+from engine.model.kinds.report import PinnedFile, ReportPart
 from engine.model.parameter import names_in
 from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
@@ -78,6 +80,7 @@ class ReportGenerator:
     Attributes:
         has_rows: whether any query returned a row, apart from figures and built-in charts.
         queries: the query of each part, as in `ReportDocument`.
+        files: shows the files of jobs.
         warning: says how many tiles show an error, if any do.
     """
 
@@ -97,6 +100,7 @@ class ReportGenerator:
         self._unreadable = unreadable
         self._job_filter, self._has_steps = "", False
         self.has_rows, self.warning = False, ""
+        self.files = PinnedFiles(services, form, parameters.zone)
         self._figures: list[Figure] = []
         self._notes: list[str] = []  # of the view that is being drawn
         self._sentences: list[tuple[ReportPart, str]] = []
@@ -243,7 +247,7 @@ class ReportGenerator:
         )
 
     def _run_part(
-        self, index: int, part: ReportPart, source: Query | RunView, table_name: str
+        self, index: int, part: ReportPart, source: Query | RunView | PinnedFile, table_name: str
     ) -> Section | None:
         """Return a part's section, or None for figures. A tile's error becomes its content."""
         tile = Tile(
@@ -252,6 +256,8 @@ class ReportGenerator:
             height=part.height or FULL_WIDTH.height,
         )
         try:
+            if isinstance(source, PinnedFile):
+                return self._file_section(part, source, tile, table_name)
             if isinstance(source, RunView):
                 return self._with_values(self._view_section(part, source, tile), table_name)
             section = self._query_section(part, source, table_name)
@@ -339,6 +345,16 @@ class ReportGenerator:
             ),
         )
 
+    def _file_section(self, part: ReportPart, pin: PinnedFile, tile: Tile, name: str) -> Section:
+        title = part.title or pin.name
+        self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
+        self._check_deadline()
+        section = self.files.section(pin, title, name)
+        self.has_rows |= any(table.rows for table in section.tables)
+        prose = (part.text, *section.prose) if part.text else section.prose
+        section = structs.replace(section, prose=prose, tile=tile)
+        return with_description(section, name) if self._has_all_rows else section
+
     def _job_of_view(self, ref: str, namespace: str | None) -> str:
         """Return a job's ID. A scheduled report cannot see the jobs that its filters exclude."""
         try:
@@ -380,7 +396,8 @@ class ReportGenerator:
 
 
 def _table_name(part: ReportPart) -> str:
-    return "-".join(re.findall(r"[a-z0-9]+", part.title.lower())) or "view"
+    title = part.title or (PurePosixPath(part.file.name).stem if part.file else "")
+    return "-".join(re.findall(r"[a-z0-9]+", title.lower())) or ("file" if part.file else "view")
 
 
 def _draws_all_rows(part: ReportPart, query: Query) -> bool:

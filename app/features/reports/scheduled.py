@@ -13,6 +13,7 @@ from analytics.reports.document import Report
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.wording import file_name, plain_text
 from app.auth.scoped.services import ServiceScopes
+from app.features.notifications.attachments import Attachments
 from app.features.notifications.sending import (
     Attachment,
     NotificationContent,
@@ -34,6 +35,7 @@ from engine.dispatch.dispatcher import Request
 from engine.guard.access import Access, Grant
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.guard.need import Need
+from engine.history.queries.run_files import RunFile
 from engine.history.storage.schema import AUDIT, RESOURCE_VERSIONS
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Job, ReportOrder
@@ -145,8 +147,10 @@ def run_report_job(
             rendered.data,
             is_mail_only=True,
         )
+        message = _message(node, request, report, file)
+        message = _with_files(node, channel, message, generator.files.not_shown)
         try:
-            node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+            node.get(sender).send_to_channel(channel, message)
         except Undelivered as error:
             if not (error.is_partial and error.is_final):
                 raise
@@ -195,6 +199,22 @@ def _find_channel(node: NodeContext, job: Job, order: ReportOrder) -> str:
         f"there is no channel {order.channel} in {' or '.join(namespaces)}; "
         "a team's channel only receives reports that are limited to that namespace",
         is_final=True,
+    )
+
+
+def _with_files(
+    node: NodeContext, channel: str, message: NotificationContent, files: list[RunFile]
+) -> NotificationContent:
+    """Attach to an email the pinned files that its report does not show."""
+    resource = node.view.resource(channel)
+    if not (files and resource and resource.body.get("where", "").startswith(("smtp:", "smtps:"))):
+        return message
+    attachments = Attachments(node)
+    for found in files:
+        attachments.add(found)
+    note = f"\n\nNot attached: {attachments.left_out}" if attachments.left_out else ""
+    return message._replace(
+        text=message.text + note, attachments=message.attachments + attachments.files
     )
 
 

@@ -232,6 +232,8 @@ FORECAST_JOBS: Final = _run(1_000, "jobs", "the forecast of an alert rule's dead
 WATCHED_FILES: Final = _run(250_000, "files", "a trigger that watches files")
 ATTACHMENTS: Final = _run(20, "files", "the runs' files in one message")
 ATTACHMENTS_SIZE: Final = _run(10 * MIB, BYTES, "the runs' files in one message")
+REPORT_IMAGES: Final = _run(10 * MIB, BYTES, "the images that one report shows")
+REPORT_FILE_TEXT: Final = _run(20 * KIB, BYTES, "the text of a file that a report shows")
 REPOSITORY_FILES: Final = _run(20_000, "files", "one Git sync")
 REPOSITORY_SIZE: Final = _run(64 * MIB, BYTES, "one Git sync")
 

@@ -14,16 +14,29 @@ from engine.model.run_view import RunView
 from engine.model.validation.checked import Checked, Description
 
 
+class PinnedFile(Checked):
+    """A file of a job's latest successful result."""
+
+    job: Annotated[str, Field(min_length=1, max_length=300)]
+    """The job or workflow: a name in the report's namespace, or namespace/name."""
+    name: Annotated[str, Field(min_length=1, max_length=1_000)]
+    """The file's name. With the wildcards * and ?, the first match is shown."""
+    rows: Annotated[int, Field(ge=1, le=1_000)] = 20
+    """The number of rows shown, if the file is a table."""
+
+
 class ReportPart(Checked):
-    """A saved query or a view of runs in a report.
+    """A saved query, a view of runs or a job's file in a report.
 
     Consecutive queries with the same title and without a size share a section.
     """
 
     query: Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$")]
-    """A saved query in the report's namespace, or a built-in one. Empty for a view."""
+    """A saved query in the report's namespace, or a built-in one. Empty for a view or a file."""
     view: RunView | None = None
     """A chart from the Explore page, instead of a query."""
+    file: PinnedFile | None = None
+    """A job's latest file, instead of a query."""
     parameters: dict[str, Given] = Field({})
     """Values for the query's parameters."""
     show: Literal["all", "table", "chart", "figures"] = "all"
@@ -44,12 +57,14 @@ class ReportPart(Checked):
     @property
     def is_tile(self) -> bool:
         """Whether the part has a section of its own, which also shows its errors."""
-        return bool(self.view or self.width or self.height)
+        return bool(self.view or self.file or self.width or self.height)
 
     @model_validator(mode="after")
     def _check_options(self) -> Self:
-        if bool(self.query) == bool(self.view):
-            raise ValueError("needs either a query or a view")
+        if sum(map(bool, (self.query, self.view, self.file))) != 1:
+            raise ValueError("needs either a query or a view or a file")
+        if self.file and (self.parameters or self.show != "all"):
+            raise ValueError("a file has no parameters, and its type decides how it is shown")
         if self.view and (self.parameters or self.show not in ("all", "chart")):
             raise ValueError("a view is always shown as a chart, and has no parameters")
         if self.is_tile and self.show == "figures":
@@ -59,7 +74,7 @@ class ReportPart(Checked):
     @model_validator(mode="before")
     @classmethod
     def _from_name(cls, given: Any) -> Any:
-        if isinstance(given, dict) and "view" in given:
+        if isinstance(given, dict) and given.keys() & {"view", "file"}:
             return {"query": ""} | given  # released clients read it from every part
         return {"query": given} if isinstance(given, str) else given
 

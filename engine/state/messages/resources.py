@@ -96,6 +96,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             return 7, "the field allowed_machines of a namespace"
         if any(draft.kind == "rule" and "attach" in draft.body for draft in self.save):
             return 7, "the field attach of a rule"
+        reports = (draft.body for draft in self.save if draft.kind == "report")
+        if any("file" in part for body in reports for part in body.get("queries", ())):
+            return 7, "a report that shows a job's file"
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"

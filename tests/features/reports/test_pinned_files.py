@@ -1,0 +1,28 @@
+"""Who may see a pinned file, and when a report may have one."""
+
+import pytest
+
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.door import open_door
+
+PARTS = [{"file": {"job": "billing/sales", "name": "chart.png"}}]
+
+
+@pytest.mark.slow
+async def test_a_file_is_looked_up_with_the_readers_permissions(tmp_path):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+        client.headers.update(bearer(ADMIN))
+        job = {"name": "sales", "namespace": "billing", "schedule": "@daily", "command": "true"}
+        report = {"name": "board", "namespace": "shop", "queries": PARTS}
+        for path, document in (("jobs", job), ("report_definitions", report)):
+            assert (await client.post(f"/api/v1/{path}", json=document)).is_success
+        team = await issue_key(client, "team", ["viewer"], "shop")
+        for headers, text in (({}, "has no successful run yet"), (team, "There is no job")):
+            response = await client.get("/api/v1/reports/shop/board", headers=headers)
+            assert text in response.json()["data"]["sections"][0]["prose"][0]
+
+
+def test_a_pinned_file_waits_until_all_nodes_are_upgraded():
+    draft = Draft(kind="report", namespace="default", name="a", body={"queries": PARTS})
+    assert ApplyResources(save=(draft,)).required_level()[0] == 7
