@@ -94,7 +94,7 @@ integrations/mcp:
 monitoring/alerts:
   setup: for name in boss ann bob eve; do chronosctl alert channel set $name "$CHRONOS_URL/echo"; done
   replace: {"'smtp://user:password@mail.example.com:587?to=ops@example.com'": $CHRONOS_URL/echo}
-  skip: {alert rule apply -f plots.yaml: needs a mail server}
+  skip: {"name: plots": needs a mail server}
 monitoring/heartbeats:
   setup: export CHRONOS_API_KEY=$(chronosctl access key create cron --role admin)
 monitoring/replay:
