@@ -24,6 +24,7 @@ IMPORTED_AS = {
     "google-auth": "google",
     "grpcio": "grpc",
     "grpcio-reflection": "grpc_reflection",
+    "markdown-it-py": "markdown_it",
     "nats-py": "nats",
     "opentelemetry-proto": "opentelemetry",
     "paho-mqtt": "paho",

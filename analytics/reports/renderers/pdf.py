@@ -194,7 +194,7 @@ def _section(section: Section, empty_text: str, width: float) -> list[Flowable]:
 def _image(file: ShownFile, width: float) -> Flowable:
     """Fit an image into a width and into half a page. One that cannot be drawn gets a note."""
     try:
-        reader = ImageReader(io.BytesIO(file.image))
+        reader: Any = ImageReader(io.BytesIO(file.image))
         across, down = reader.getSize()
         is_drawable = across * down <= IMAGE_PIXELS_MAX and bool(reader.getRGBData())
     except Exception:  # each decoder has its own errors, and there is none for SVG

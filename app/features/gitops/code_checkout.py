@@ -84,8 +84,8 @@ class CodeCheckout:
         paths = {self._root / link.path: link for link in links if link.size < _LINK_BYTES_MAX}
         for path in paths:  # before any link exists, so that none is created through another
             path.parent.mkdir(parents=True, exist_ok=True)
-        for name, target in self._git.contents({link.path: link.hash for link in paths.values()}):
-            (self._root / name).symlink_to(os.fsdecode(target.partition(b"\0")[0]))
+        for name, text in self._git.contents({link.path: link.hash for link in paths.values()}):
+            (self._root / name).symlink_to(os.fsdecode(text.partition(b"\0")[0]))
         targets = {path: Path(os.path.realpath(path)) for path in paths}
         for path, target in targets.items():
             if not target.is_relative_to(self.folder):

@@ -207,7 +207,8 @@ def _notify(order: _AppriseRequest) -> str:
     if order.kind == "success" and plugin.secure_protocol in ("opsgenie", "jira") and plugin.alias:
         return _close_by_alias(plugin, order.body)
     errors = ["the service did not accept the message"]
-    files = [AttachMemory(file.data, file.name, file.media_type) for file in order.files]
+    attachment: Any = AttachMemory  # it has no annotations
+    files = [attachment(file.data, file.name, file.media_type) for file in order.files]
     is_sent = service.notify(
         title=order.title,
         body=order.body,
