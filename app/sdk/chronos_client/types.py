@@ -7058,6 +7058,17 @@ class PersonErased(TypedDict):
     """The changes to the output of runs. Null until all nodes are upgraded."""
 
 
+class PinnedFile(TypedDict):
+    """A file of a job's latest successful result."""
+
+    job: str
+    """The job or workflow: a name in the report's namespace, or namespace/name."""
+    name: str
+    """The file's name. With the wildcards * and ?, the first match is shown."""
+    rows: NotRequired[int]
+    """The number of rows shown, if the file is a table."""
+
+
 class PlacedJob(TypedDict):
     """The regions in which a job runs, and the reason."""
 
@@ -8919,15 +8930,17 @@ class ReportKinds(TypedDict):
 
 
 class ReportPart(TypedDict):
-    """A saved query or a view of runs in a report.
+    """A saved query, a view of runs or a job's file in a report.
 
     Consecutive queries with the same title and without a size share a section.
     """
 
     query: str
-    """A saved query in the report's namespace, or a built-in one. Empty for a view."""
+    """A saved query in the report's namespace, or a built-in one. Empty for a view or a file."""
     view: NotRequired[RunView | None]
     """A chart from the Explore page, instead of a query."""
+    file: NotRequired[PinnedFile | None]
+    """A job's latest file, instead of a query."""
     parameters: NotRequired[dict[str, str | int | float | bool | None]]
     """Values for the query's parameters."""
     show: NotRequired[Literal["all", "table", "chart", "figures"]]
@@ -9675,6 +9688,10 @@ class Rule(TypedDict):
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     runbook: NotRequired[str]
     """The URL of instructions, to which the alerts link."""
+    attach: NotRequired[list[str]]
+    """The files of the run to attach to its message, such as chart.png or *.csv. The channels
+    must be able to carry files, as email can.
+    """
     incident_per_job: NotRequired[bool]
     """Give each job its own incident, even if others have its cause."""
     enabled: NotRequired[bool]
@@ -9766,6 +9783,10 @@ class RuleRequest(TypedDict):
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     runbook: NotRequired[str]
     """The URL of instructions, to which the alerts link."""
+    attach: NotRequired[list[str]]
+    """The files of the run to attach to its message, such as chart.png or *.csv. The channels
+    must be able to carry files, as email can.
+    """
     incident_per_job: NotRequired[bool]
     """Give each job its own incident, even if others have its cause."""
     enabled: NotRequired[bool]
@@ -9811,6 +9832,7 @@ class RuleRequestPatch(TypedDict):
     escalate_to: NotRequired[list[str] | None]
     remind_every: NotRequired[str | None]
     runbook: NotRequired[str | None]
+    attach: NotRequired[list[str] | None]
     incident_per_job: NotRequired[bool | None]
     enabled: NotRequired[bool | None]
 
