@@ -76,6 +76,10 @@ def _updated_text(text: str, now: Json) -> str:
     Raises:
         InvalidDocument: the text cannot be parsed or edited.
     """
+    if isinstance(folder := read_object(text).get("code"), str):
+        # The text names a folder, which only its author has.
+        packed = {"code": now["code"]} if "code" in now else {}
+        text = with_changes(text, {"code": folder}, packed)
     parsed = _with_arrows(text)
     text = with_changes(text, parsed, now)
     is_so = parsed == now or _with_arrows(text) == now  # the text may use an alias for a field
