@@ -20,6 +20,8 @@ _TEXT_FIELDS: Final = (
     *("calendar", "window", "timeout", "catch_up_window", "success_condition"),
     *("webhook.url", "webhook.body", "webhook.connection", "webhook.status_url"),
 )
+_FLAGS: Final = ("repeatable", "follows_upstream", "inherits_covers", "latest_only")
+"""Flags that are not parsed, because some are invalid or dropped on their own."""
 _VALID_WEBHOOK: Final = {"url": "http://any", "status_url": "/{execution_id}"}
 _VALID_JOB: Final = {"name": "any.job", "namespace": "any.namespace", "schedule": "@daily"}
 
@@ -59,7 +61,7 @@ def _is_shown_as_written(path: str, value: Any) -> bool:
     """Return whether a field's widgets accept this value, whether or not it is valid."""
     if path in _TEXT_FIELDS:
         return isinstance(value, str)
-    if path in ("repeatable", "follows_upstream", "latest_only"):  # some are invalid on their own
+    if path in _FLAGS:
         return isinstance(value, bool)
     if path == "covers":
         return value in ("", *COVERS)
@@ -67,6 +69,8 @@ def _is_shown_as_written(path: str, value: Any) -> bool:
         return True
     if not isinstance(value, dict):
         return False
+    if path == "code":  # it has no widget, and saving leaves it as it is
+        return True
     kind = value.get("type")
     if path == "dispatch" and isinstance(kind, str) and kind not in ("http", "report"):
         return isinstance(value.get(kind) or {}, dict)
