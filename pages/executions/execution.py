@@ -1,16 +1,17 @@
-"""Console page for one run of a job or workflow: its outcome, its steps, logs and details."""
+"""Console page for one run of a job or workflow: its outcome, steps, logs, results and details."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import date
 from functools import partial
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.client.errors import Unreachable
-from app.client.run_summary import progress_words
+from app.client.errors import ApiError, Unreachable
+from app.client.run_summary import is_workflow_run, progress_words, runs_a_command
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
@@ -22,6 +23,8 @@ from pages.executions.run_log import reported_values, run_log
 from pages.executions.run_outcome import describe_run, run_outcome
 from pages.executions.run_table import OPEN
 from pages.executions.shown_run import ShownRun, read_shown_run
+from pages.files.file_card import ResultFile
+from pages.files.results import show_results
 from pages.work.run_work import read_work, work_banner
 from pages.workflows.run_graph import run_graph
 from pages.workflows.step_list import step_list
@@ -69,10 +72,13 @@ def _views(
     console: Console, shown: ShownRun, work: types.Work | None
 ) -> dict[str, Callable[[], None]]:
     """Return the page's tabs. The first one opens by default."""
-    steps = shown.steps
+    steps, results = shown.steps, {}
+    if files := _read_files(console, shown.execution):
+        results["Results"] = partial(show_results, console, files, key="run_results")
     if steps is None:
         return {
             "Log": partial(run_log, console, shown.execution),
+            **results,
             "Details": partial(run_details, console, shown.execution, work),
         }
 
@@ -91,10 +97,24 @@ def _views(
 
     return {
         "Log": partial(beside_steps, partial(run_log, console)),
+        **results,
         "Details": details,
         "Graph": partial(run_graph, console, steps),
         "Timeline": partial(run_timeline, steps.run),
     }
+
+
+def _read_files(console: Console, execution: types.ExecutionDetail) -> list[ResultFile]:
+    if not (runs_a_command(execution) or is_workflow_run(execution)):
+        return []
+    try:
+        listed = console.client.executions.list_run_files(execution["id"])
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
+            raise
+        return []
+    run = execution["id"], execution["namespace"], execution["job_name"]
+    return [ResultFile(*run, file) for file in listed["files"]]
 
 
 @st.fragment(run_every="1s")

@@ -14,6 +14,7 @@ from app.console.session import Console
 from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import section
 from pages.executions.run_table import TRIGGERS, warnings_label
+from pages.files.code_reference import commit_label
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -60,12 +61,20 @@ def _facts(
         "Trigger": TRIGGERS.get(execution["trigger"]) or execution["trigger"],
         "Namespace": plain(execution["namespace"]),
         "Job version": str(execution.get("job_version") or "–"),
+        **_code_facts(execution),
         "Node": plain(execution["node_id"]) or "–",
     }
     if context := execution.get("context"):
         people = {"Started by": context["initiator"], "Repeated by": context["requested_by"]}
         facts |= {label: plain(name) for label, name in people.items() if name}
     return facts
+
+
+def _code_facts(execution: types.ExecutionDetail) -> dict[str, str]:
+    if not (code := execution.get("code")):
+        return {}
+    facts = {"Code": code["digest"][:12], "Commit": commit_label(code)}
+    return {name: value for name, value in facts.items() if value}
 
 
 def _resource_use(execution: types.ExecutionDetail) -> dict[str, str]:

@@ -21,6 +21,7 @@ from pages.executions.failure import show_cause
 from pages.executions.run_details import imported_under
 from pages.executions.run_table import FAILED, duration_ns, warnings_label
 from pages.executions.shown_run import RunSteps, ShownRun, read_run
+from pages.files.code_reference import describe_code
 from pages.work.run_work import is_handled
 from pages.workflows.states import first_failed_step
 
@@ -57,6 +58,10 @@ def run_outcome(console: Console, shown: ShownRun, work: types.Work | None) -> N
         with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(_status_line(console, execution), width="content")
             link_reason(console, execution["reason"] or "")
+            if code := execution.get("code"):
+                version = str(execution.get("job_version", ""))
+                view = {"job_tab": "Code", "code_version": version}
+                console.link(describe_code(code), "job", id=execution["job_id"], **view)
             has_failed = execution["status"] in FAILED and not is_handled(work)
             if has_failed and imported_under(execution) is None:
                 view = {"job_tab": "Runs", "runs_view": "Troubleshoot"}

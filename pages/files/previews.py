@@ -1,0 +1,119 @@
+"""Shows an image, a text, Markdown or a Plotly figure that a job wrote."""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Mapping
+from pathlib import PurePosixPath
+from typing import Any, Final
+
+import plotly.graph_objects as go
+import streamlit as st
+
+from analytics.charts.parts import CONFIG
+
+TEXT_CHARS_MAX: Final = 100_000
+"""A browser takes seconds to format a longer text."""
+SHORT_LINES_MAX: Final = 14
+HEIGHT_PX: Final = 340
+"""The height of a preview that scrolls, and of a figure that does not set its own."""
+_IMAGE_SIGNATURES: Final = {
+    "image/png": rb"\x89PNG",
+    "image/jpeg": rb"\xff\xd8\xff",
+    "image/gif": rb"GIF8",
+    "image/webp": rb"(?s)RIFF....WEBP",
+}
+_LANGUAGES: Final = {
+    ".py": "python",
+    ".r": "r",
+    ".jl": "julia",
+    ".sh": "bash",
+    ".sql": "sql",
+    ".js": "javascript",
+    ".json": "json",
+    ".jsonl": "json",
+    ".toml": "toml",
+    ".yaml": "yaml",
+    ".yml": "yaml",
+}
+_CODE_OR_PRICE: Final = re.compile(
+    r"(?s)(```.*?(?:```|\Z)|`[^`\n]*`|\$\$|\\\$)|\$(?=\d[\d,.]*+(?![$^_\\]))"
+)
+
+
+class UnreadableFileError(ValueError):
+    """A file's content is not what its name says."""
+
+
+def suffix_of(name: str) -> str:
+    return PurePosixPath(name).suffix.lower()
+
+
+def language_of(name: str) -> str | None:
+    """Return the language in which a file is highlighted, if it has one."""
+    return _LANGUAGES.get(suffix_of(name))
+
+
+def is_text(content: bytes) -> bool:
+    """Return whether a file, or its beginning, looks like text."""
+    start = content[:4096].decode(errors="replace")
+    return "\0" not in start and start.count("\ufffd") <= 1 + len(start) // 20
+
+
+def decode(content: bytes) -> str:
+    return content.decode("utf-8-sig", errors="replace")
+
+
+def show_image(content: bytes, alt: str) -> None:
+    """Show a bitmap. Only the browser decodes it, because it may expand to gigabytes."""
+    for media_type, signature in _IMAGE_SIGNATURES.items():
+        if re.match(signature, content):
+            st.image(f"data:{media_type};base64,{base64.b64encode(content).decode()}", alt=alt)
+            return
+    raise UnreadableFileError("it is not a PNG, JPEG, GIF or WebP image")
+
+
+def show_text(text: str, language: str | None = None) -> None:
+    """Show the beginning of a text, in a box that scrolls if the text is long."""
+    is_long = text.count("\n") > SHORT_LINES_MAX
+    st.code(text[:TEXT_CHARS_MAX], language=language, height=HEIGHT_PX if is_long else "content")
+    note_if_shortened(text)
+
+
+def show_markdown(text: str) -> None:
+    """Show the beginning of a Markdown text. HTML in it is shown as text."""
+    st.markdown(escape_prices(text[:TEXT_CHARS_MAX]), anchors=False)
+    note_if_shortened(text)
+
+
+def escape_prices(markdown: str) -> str:
+    r"""Escape the dollar signs of amounts. Streamlit would show a formula between two of them.
+
+    >>> print(escape_prices("From $5 to $7.50, by `$1` and $2^n$"))
+    From \$5 to \$7.50, by `$1` and $2^n$
+    """
+    return _CODE_OR_PRICE.sub(lambda match: match[1] or r"\$", markdown)
+
+
+def note_if_shortened(text: str) -> None:
+    if len(text) > TEXT_CHARS_MAX:
+        st.caption("This is only the beginning. Download the file to see the rest.")
+
+
+def is_figure(document: object) -> bool:
+    """Return whether a JSON document is a Plotly figure."""
+    return (
+        isinstance(document, dict)
+        and isinstance(document.get("layout"), dict)
+        and isinstance(document.get("data"), list)
+        and all(isinstance(trace, dict) for trace in document["data"])
+    )
+
+
+def show_figure(document: Mapping[str, Any], *, alt: str, key: str) -> None:
+    """Show a Plotly figure, without the properties that only other versions of Plotly know."""
+    parts = {part: document.get(part) for part in ("data", "layout", "frames")}
+    figure = go.Figure(parts, skip_invalid=True)
+    height = min(int(figure.layout.height or HEIGHT_PX), 3 * HEIGHT_PX)
+    st.plotly_chart(figure, height=height, key=key, alt=alt, config=CONFIG)
