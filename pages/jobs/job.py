@@ -1,4 +1,4 @@
-"""Console page for one job or workflow: its overview, runs, definition and versions."""
+"""Console page for one job or workflow: its overview, runs, code, definition and versions."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from app.console.widgets.suspension import suspension_notice
 from engine.core.ids import is_job_id
 from engine.model.workflows.workflow import workflow_id
 from pages.jobs.canaries import canary_card
+from pages.jobs.code_tab import VERSION_PARAM, code_tab
 from pages.jobs.definition import read_job
 from pages.jobs.definition_tab import definition_tab
 from pages.jobs.deleted_job import deleted_job_page
@@ -33,6 +34,7 @@ TAB_KEY: Final = "job_tab"
 TABS: Final = {
     "Overview": overview_tab,
     "Runs": runs_tab,
+    "Code": code_tab,
     "Definition": definition_tab,
     "Versions": versions_tab,
 }
@@ -70,8 +72,10 @@ def render(console: Console) -> None:
         review_notice(console, job)
         pause_banner(console, job)
         canary_card(console, job)
-    tabs = st.tabs(list(TABS), key=TAB_KEY, bind="query-params")
-    for tab, draw in zip(tabs, TABS.values(), strict=True):
+    has_code = job.get("code") or VERSION_PARAM in st.query_params  # an earlier version had it
+    views = {name: draw for name, draw in TABS.items() if name != "Code" or has_code}
+    tabs = st.tabs(list(views), key=TAB_KEY, bind="query-params")
+    for tab, draw in zip(tabs, views.values(), strict=True):
         if tab.open:  # only fetch and draw the open tab
             with tab:
                 draw(console, shown)

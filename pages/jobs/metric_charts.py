@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from http import HTTPStatus
 from statistics import median
@@ -24,6 +24,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.time_range import TimeRange
 from engine.core.clock import from_datetime, rfc3339
 from engine.timing.periods import Covers, Dates
+from pages.jobs.code_marks import code_of_runs, mark_code_changes
 from pages.jobs.recent_runs import RUNS_READ, RecentRuns, run_order
 from pages.jobs.shown_job import ShownJob
 from pages.workflows.states import seconds_of
@@ -82,7 +83,7 @@ def overview_charts(console: Console, shown: ShownJob, recent: RecentRuns) -> No
         charted.append(Series("", durations, shown.step or ("all steps" if shown.workflow else "")))
     if memories := [series for series in measured if series.name == MEMORY]:
         charted.append(max(memories, key=lambda series: series.median))
-    draw_series(console, shown.job, charted)
+    draw_series(console, shown.job, charted, code_of_runs(console, shown, recent))
     if len(names) > STEPS_MAX:
         st.caption(f"These are the metrics of {STEPS_MAX} steps. Select a step to see its own.")
 
@@ -127,8 +128,16 @@ def _durations(recent: RecentRuns, step: str) -> list[types.MetricValue]:
     return values
 
 
-def draw_series(console: Console, job: types.Job, charted: Sequence[Series]) -> None:
-    """Show a small chart of each series. A click on a value opens its run."""
+def draw_series(
+    console: Console,
+    job: types.Job,
+    charted: Sequence[Series],
+    codes: Mapping[str, str] | None = None,
+) -> None:
+    """Show a small chart of each series. A click on a value opens its run.
+
+    `codes` has the hash of each run's code, for the marks where that changed.
+    """
     by_label = {f"{series.step} {series.title}".strip(): series for series in charted}
     labels = [*by_label]
     if len(labels) > CHARTS_MAX:
@@ -143,10 +152,12 @@ def draw_series(console: Console, job: types.Job, charted: Sequence[Series]) -> 
         columns = st.columns(CHARTS_PER_ROW, gap="medium")
         for column, label in zip(columns, labels[first:], strict=False):
             with column, st.container(key=f"small_chart_{label}", gap=None):
-                _small_chart(console, job, by_label[label])
+                _small_chart(console, job, by_label[label], codes or {})
 
 
-def _small_chart(console: Console, job: types.Job, series: Series) -> None:
+def _small_chart(
+    console: Console, job: types.Job, series: Series, codes: Mapping[str, str]
+) -> None:
     chart, runs = current_values_chart(job, series, console.zone_of(job))
     unit = metric_unit(series.name)
     latest, usual = (
@@ -165,6 +176,7 @@ def _small_chart(console: Console, job: types.Job, series: Series) -> None:
     figure["data"][0]["marker"]["size"] = [1] * (len(runs) - 1) + [6]
     figure["layout"]["xaxis"] |= {"nticks": 4, "tickangle": 0, "tickformatstops": _TIME_TICKS}
     figure["layout"]["yaxis"]["nticks"] = 3
+    mark_code_changes(figure, runs, codes)
     alt = descriptions.report_chart(msgspec.to_builtins(chart))
     if point := clicked_point(figure, key=f"job_metric_{series.step}_{series.title}", alt=alt):
         console.go("execution", id=point["customdata"][0])

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+import streamlit as st
+
 from app.console.session import Console
 from app.console.widgets.versions import earlier_version
 from app.formats.document import write_yaml
 from app.formats.workflow_text import workflow_source_text
 from engine.model.workflows.workflow_document import as_workflow
 from pages.jobs.canaries import canary_form
+from pages.jobs.code_changes import code_changes
 from pages.jobs.definition import editable_fields, protocol_of
 from pages.jobs.shown_job import ShownJob
 
@@ -29,6 +32,9 @@ def versions_tab(console: Console, shown: ShownJob) -> None:
         zone=console.zone_of(job),
         language="yaml",
     )
+    for version in versions[1:]:
+        if version["version"] == st.session_state.get("job_version"):  # the one that is compared
+            code_changes(console, version, versions[0])
     if not number:
         return
     console.submit(
