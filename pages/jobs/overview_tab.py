@@ -1,4 +1,4 @@
-"""The job page's Overview tab: what needs attention, the last days, the charts and the facts."""
+"""The job page's Overview tab: what needs attention, the last days, charts, results and facts."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from pages.jobs.day_grid import day_grid
 from pages.jobs.failure_banner import failure_banner
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.job_facts import job_facts
+from pages.jobs.job_results import job_results
 from pages.jobs.metric_charts import STEPS_MAX, overview_charts
 from pages.jobs.notices import job_notices, show_notice
 from pages.jobs.prerequisites import blocking_prerequisite, show_prerequisite
@@ -47,6 +48,7 @@ def overview_tab(console: Console, shown: ShownJob) -> None:
     if recent.runs:
         with results:  # last, and not after every run, because each part queries the history
             overview_charts(console, shown, recent)
+            job_results(console, shown)
             if copies := read_copies(console.client, job["id"]):
                 _last_copy(console, copies, console.zone_of(job))
 
