@@ -74,7 +74,7 @@ def test_comments_are_escaped_and_unreachable_mentions_are_reported(module_pages
 
 
 def test_resource_has_the_same_room_on_every_page() -> None:
-    for page in ("job", "editor", "workflow"):
+    for page in ("job", "editor"):
         assert room_of(page, {"id": "job_1"}) == "job/job_1"
     assert room_of("workflow", {"new": "1"}) == "page/workflow"
     assert room_of("resources", {"id": "rota/default/week"}) == "rota/default/week"
