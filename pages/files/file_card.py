@@ -18,12 +18,12 @@ from app.console.session import DEFAULT, Console
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import plain
 from app.console.widgets.run_filter import open_in_sql
-from engine.core.english import counted, file_size
+from engine.core.english import file_size
 from engine.model.parameter import quote_literal
 from pages.files import previews
 from pages.files.frame import sandboxed_frame
 from pages.files.notebook import show_notebook
-from pages.files.table import show_table
+from pages.files.table import describe_rows, show_table
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -131,8 +131,7 @@ def _preview(
             table = console.client.executions.preview_run_table(
                 file.run_id, name=file.name, limit=TABLE_ROWS
             )
-            first = f"first {len(table['rows'])} of " * (len(table["rows"]) < table["row_count"])
-            _title(title, file, first + counted(table["row_count"], "row"))
+            _title(title, file, describe_rows(len(table["rows"]), table["row_count"]))
             show_table(table["columns"], table["rows"], file.name)
         if file.job_name:
             with header:

@@ -9,6 +9,8 @@ from typing import Any, Final
 
 import streamlit as st
 
+from engine.core.english import counted
+
 COLUMNS_MAX: Final = 100
 CELL_CHARS_MAX: Final = 200
 DECIMALS_MAX: Final = 4
@@ -34,6 +36,17 @@ def show_table(
     )
     if len(columns) > COLUMNS_MAX:
         st.caption(f"These are the first {COLUMNS_MAX} of {len(columns):,} columns.")
+
+
+def describe_rows(shown: int, total: int | None) -> str:
+    """Say how many rows a table has, and how many are shown. The node may not know the total.
+
+    >>> describe_rows(24, 24), describe_rows(50, 1200), describe_rows(50, None)
+    ('24 rows', 'first 50 of 1,200 rows', 'first 50 rows')
+    """
+    if total is None:
+        return f"first {counted(shown, 'row')}"
+    return counted(total, "row") if shown == total else f"first {shown} of {counted(total, 'row')}"
 
 
 def format_column(values: Sequence[Any]) -> list[str]:
