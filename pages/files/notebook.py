@@ -21,6 +21,7 @@ from pages.files.previews import (
 
 PARTS_PER_PAGE: Final = 60
 """The number of sources and outputs that are shown at a time."""
+TRACEBACK_CHARS_MAX: Final = 10_000
 PLOTLY: Final = "application/vnd.plotly.v1+json"
 _PAPERMILL_NOTE: Final = "papermill-error-cell-tag"
 """The tag of the cells in which papermill points to an error, in raw HTML."""
@@ -127,8 +128,11 @@ def _output(output: Output, title: str, key: str) -> None:
 
 def _text_output(output: Output) -> None:
     text = "\n".join(output.traceback) or _joined(output.text or output.data.get("text/plain", ""))
-    if lines := plain_lines(text):
-        show_text("\n".join(lines))
+    text = "\n".join(plain_lines(text))
+    if output.traceback:  # a box that scrolls would hide the error, which is at the end
+        st.code(text[-TRACEBACK_CHARS_MAX:], language=None, wrap_lines=True)
+    elif text:
+        show_text(text)
 
 
 def _joined(text: object) -> str:

@@ -114,6 +114,9 @@ def is_figure(document: object) -> bool:
 def show_figure(document: Mapping[str, Any], *, alt: str, key: str) -> None:
     """Show a Plotly figure, without the properties that only other versions of Plotly know."""
     parts = {part: document.get(part) for part in ("data", "layout", "frames")}
-    figure = go.Figure(parts, skip_invalid=True)
+    try:
+        figure = go.Figure(parts, skip_invalid=True)
+    except Exception as error:  # Plotly raises errors of many types for odd documents
+        raise UnreadableFileError("it is not a valid Plotly figure") from error
     height = min(int(figure.layout.height or HEIGHT_PX), 3 * HEIGHT_PX)
     st.plotly_chart(figure, height=height, key=key, alt=alt, config=CONFIG)

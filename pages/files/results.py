@@ -13,6 +13,7 @@ from engine.core.english import counted
 from pages.files.file_card import ResultFile, file_card
 
 FILES_PER_PAGE: Final = 8
+PAGE_NUMBERS_MAX: Final = 7
 STYLE: Final = Path(__file__).with_name("results.css")
 
 
@@ -57,5 +58,8 @@ def _choose_page(files: Sequence[ResultFile], key: str) -> Sequence[ResultFile]:
         files = [file for file in files if text.strip().lower() in file.name.lower()]
         st.caption(counted(len(files), "file"), width="stretch")
         pages = -(-len(files) // FILES_PER_PAGE)
-        page = st.pagination(pages, key=f"{key}_page_of_{pages}") if pages > 1 else 1
+        page = 1
+        if pages > 1:  # without a width, it shrinks to a single number
+            width_px = 40 * (min(pages, PAGE_NUMBERS_MAX) + 2)
+            page = st.pagination(pages, width=width_px, key=f"{key}_page_of_{pages}")
     return files[(page - 1) * FILES_PER_PAGE : page * FILES_PER_PAGE]

@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.widgets.format import clock, display_now, short_day
 from app.console.widgets.live import showing_errors
 from pages.files.file_card import ResultFile
-from pages.files.results import show_results
+from pages.files.results import STYLE, show_results
 from pages.jobs.definition import protocol_of
 from pages.jobs.shown_job import ShownJob
 
@@ -46,6 +46,7 @@ def job_results(console: Console, shown: ShownJob) -> None:
 @st.fragment
 def _results(console: Console, shown: ShownJob, results: Sequence[types.JobResult]) -> None:
     job = shown.job
+    st.html(STYLE)
     with st.container(key="job_results", gap="xsmall"), showing_errors():
         with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
             st.markdown("**Results**", width="stretch")

@@ -112,7 +112,7 @@ def test_results_are_stepped_through_downloaded_and_queried(project, console, pa
     idle(page)
     assert not current_accessibility_violations(page)
     with page.expect_download() as download:
-        page.get_by_role("button", name="Download").first.click()
+        page.get_by_test_id("stDownloadButton").first.click()
     assert download.value.suggested_filename == "chart.png"
     assert download.value.path().read_bytes() == files["chart.png"]
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from pages.files import file_card
+from pages.files import file_card, results
 from tests.kit.fixtures.pages import links, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
 from tests.kit.programs import require_program
@@ -112,17 +112,19 @@ def test_a_notebook_shows_its_outputs_and_its_error(project, pages):
     assert len(images(app)) == len(app.get("plotly_chart")) == 1
 
 
-def test_a_bad_file_affects_only_its_own_card(project, pages):
+def test_a_bad_file_affects_only_its_own_card(project, pages, monkeypatch):
     files = dict.fromkeys(("a.png", "b.parquet", "c.ipynb"), "something else") | {
         "d.json": "[" * 100_000,
+        "e.json": '{"data": [], "layout": {}, "frames": [{"data": [{"type": []}]}]}',
         "empty.csv": "",
         "good.png": image("PNG"),
         "model.pickle": b"\x80\x04\0\0",
     }
     command = f'{COPY}; ln -s good.png "$CHRONOS_FILES/link.png"'
+    monkeypatch.setattr(results, "FILES_PER_PAGE", 20)
     app = results_of(pages, leave_files(project, "bad", files, command))
     shown = unescaped_texts(app)
-    assert shown.count("This file cannot be shown") == 4
+    assert shown.count("This file cannot be shown") == 5
     assert all(text in shown for text in ("is empty", "no preview", "was withheld, because"))
     assert len(images(app)) == 1
     assert len(app.get("download_button")) == len(files)
