@@ -137,6 +137,8 @@ def check_responses(node: Node, recorded: dict[str, Any]) -> None:
         "run": run,
         "other": run,
         "number": "1",
+        "attempt": "1",
+        "digest": "0" * 64,
         "finding_id": recorded["findings"][0]["id"],
         "model_id": recorded["models"][0]["id"],
         "capture": "none",
