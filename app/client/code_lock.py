@@ -43,7 +43,7 @@ EXPORT_OPTIONS: Final = ("--no-dev", "--no-emit-project", "--no-emit-package", "
 
 
 class Declaration(NamedTuple):
-    """What a folder says about its packages.
+    """The packages that a folder declares.
 
     Attributes:
         source: the file that declares them, or "" if `requirements` has all.
@@ -148,7 +148,7 @@ def _declaration(folder: Path, names: Collection[str], commands: Iterable[str]) 
     if scripts:
         return Declaration(
             requirements=tuple(
-                str(each) for one in scripts for each in one.get("dependencies", ())
+                str(package) for script in scripts for package in script.get("dependencies", ())
             ),
             requires_python=",".join(filter(None, (s.get("requires-python") for s in scripts))),
         )

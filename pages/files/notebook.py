@@ -73,7 +73,10 @@ def show_notebook(content: bytes, *, name: str, key: str) -> None:
     except msgspec.DecodeError as error:
         raise UnreadableFileError(f"it is not a notebook ({error})") from error
     cells = [cell for cell in notebook.cells if _PAPERMILL_NOTE not in cell.metadata.tags]
-    parts: list[Cell | Output] = [part for cell in cells for part in (cell, *_outputs_of(cell))]
+    parts = list[Cell | Output]()
+    for cell in cells:
+        parts.append(cell)
+        parts += _outputs_of(cell)
     if errors := [part for part in parts if isinstance(part, Output) and part.ename]:
         st.markdown(
             f":red[A cell failed: {plain(f'{errors[-1].ename}: {errors[-1].evalue}'[:300])}]"

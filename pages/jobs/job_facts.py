@@ -1,4 +1,4 @@
-"""What a job does, when it runs next, who is alerted and what else starts it."""
+"""The facts on a job's Overview: its target, next runs, alerts and triggers."""
 
 from __future__ import annotations
 

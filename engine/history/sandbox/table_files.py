@@ -41,7 +41,7 @@ _CAUSES: Final = {
 
 
 class _Shape(NamedTuple):
-    """What files must have in common to be read by one call: the layout, names and types."""
+    """The layout and the columns, which files must share to be read by one call."""
 
     layout: CsvLayout | None
     columns: tuple[tuple[str, str], ...]

@@ -1,4 +1,4 @@
-"""What is known about a stored file that holds a table."""
+"""The profile of a stored file that holds a table."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who may see a pinned file, and when a report may have one."""
+"""The permissions for a pinned file, and the log level that it needs."""
 
 import pytest
 
