@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
+RESULTS_MAX: Final = 10_000
+
 
 def files(
     context: typer.Context,
@@ -30,11 +32,18 @@ def files(
     to: Annotated[
         Path | None, typer.Option(help="Save the file, or all files, in this folder.")
     ] = None,
+    date: Annotated[
+        str, typer.Option(help="Take the job's current result for this date, as YYYY-MM-DD.")
+    ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List, print or save the files that a run has left in $CHRONOS_FILES."""
+    if date and run.startswith("exe_"):
+        refuse("--date needs a job instead of a run")
     with connected(context) as client:
-        run_id = run if run.startswith("exe_") else _latest_run(client, run)
+        run_id = run
+        if not run.startswith("exe_"):
+            run_id = _run_of_date(client, run, date) if date else _latest_run(client, run)
         path = f"/api/v1/executions/{run_id}/files"
         if name and to is None:
             _print(client, f"{path}/download", {"name": name})
@@ -72,10 +81,25 @@ def _table_words(file: types.RunFile) -> str:
 
 def _latest_run(client: ApiClient, ref: str) -> str:
     job = client.jobs.read(job_ref(ref))
-    page = client.executions.list(job_id=job["id"], status=["success", "failed"], limit=1).first()
+    finished = ["success", "failed", "unknown", "cancelled"]
+    page = client.executions.list(job_id=job["id"], status=finished, limit=1).first()
     if not page["executions"]:
         refuse(f"no run of {ref} has finished yet; to run it now: chronosctl job run {ref}")
-    return page["executions"][0]["id"]
+    latest = page["executions"][0]
+    for_date = f" for {latest['date']}" if latest.get("date") else ""
+    print_notice(f"run {latest['id']}{for_date}: {latest['status']}")
+    return latest["id"]
+
+
+def _run_of_date(client: ApiClient, ref: str, date: str) -> str:
+    results = client.jobs.list_results(job_ref(ref), limit=RESULTS_MAX)["results"]
+    result = next((each for each in results if each["date"] == date), None)
+    if result is None:
+        latest = f"; the latest date with files is {results[0]['date']}" if results else ""
+        refuse(f"{ref} has no files for {date}{latest}")
+    if not result["succeeded"]:
+        print_notice(f"{date} has no successful run, so these files are those of a failed one")
+    return result["execution_id"]
 
 
 def _print(client: ApiClient, path: str, query: Mapping[str, Any]) -> None:

@@ -17,13 +17,15 @@ from app.features.files.results import Result, current_results, files_named
 from app.node.context import NodeContext
 from app.node.services import Services
 from engine.core import limits
+from engine.core.english import counted
 from engine.core.errors import ChronosError, InvalidDocument, Problem
+from engine.files.names import printable
 from engine.files.store import Area, ContentId
 from engine.history.queries.run_files import RunFile, files_of
 from engine.history.sandbox.pool import QueryContext, SqlQueryResult
-from engine.history.sandbox.protocol import FileSeries, TableFile
+from engine.history.sandbox.protocol import LABEL_TYPES, FileSeries, TableFile
 from engine.model.jobs.job import Job
-from engine.model.runs.tables import table_format
+from engine.model.runs.tables import partitions_of, table_format
 from engine.model.workflows.workflow import is_step, workflow_id
 from engine.timing.periods import Covers
 
@@ -59,10 +61,29 @@ def find_series(services: Services, ref: str, name: str) -> FileSeries:
                 find_job(services, workflow_id(job.id)),
                 f"{job.id.partition('.')[2]}/{name}",
             )
-        files = _table_files(services.context, _labelled_files(services, job, path))
+        results = _results_of(services, job)
+        matches = _matching_tables(services, job, results, path)
     except (Refusal, InvalidDocument) as error:
         return FileSeries(job=ref, name=name, problem=_in_words(error))
-    return FileSeries(job=ref, name=name, files=files)
+    has_times = job.spec.covers in (None, Covers.PREVIOUS_HOUR)
+    labelled = [(found, _labels(result, found, has_times=has_times)) for result, found in matches]
+    files = _table_files(services.context, labelled)
+    return FileSeries(
+        job=ref, name=name, files=files, notice=_gaps(job.name, name, results, matches)
+    )
+
+
+def _gaps(
+    ref: str, name: str, results: Sequence[Result], matches: Sequence[tuple[Result, RunFile]]
+) -> str:
+    """Return a sentence on the dates without rows since the first file, or "" if there are none."""
+    with_file = {result.date for result, _ in matches}
+    first = min(with_file)
+    dates = sorted({result.date for result in results if result.date > first} - with_file)
+    if not dates:
+        return ""
+    others = f" and {counted(len(dates) - 1, 'earlier date')}" if len(dates) > 1 else ""
+    return f"{ref} has no successful run with {printable(name)} for {dates[-1]}{others}"
 
 
 def _in_words(error: Refusal | InvalidDocument) -> str:
@@ -71,16 +92,19 @@ def _in_words(error: Refusal | InvalidDocument) -> str:
     return "; ".join([reason, *hints[:1]])
 
 
-def _labelled_files(
-    services: Services, job: Job, name: str
-) -> list[tuple[RunFile, dict[str, str]]]:
+def _results_of(services: Services, job: Job) -> list[Result]:
     if job.namespace not in services.team:
         raise _problem(f"reading the files of {job.name} needs execution:read in {job.namespace}")
-    history = services.history
-    history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
-    results = current_results(history, job, limits.SQL_FILE_RUNS.maximum + 1)
+    services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
+    results = current_results(services.history, job, limits.SQL_FILE_RUNS.maximum + 1)
     limits.SQL_FILE_RUNS.check(len(results), "sql")
-    results = [result for result in results if result.succeeded]
+    return results
+
+
+def _matching_tables(
+    services: Services, job: Job, results: Sequence[Result], name: str
+) -> list[tuple[Result, RunFile]]:
+    history, results = services.history, [result for result in results if result.succeeded]
     matches = [pair for pair in files_named(history, results, name) if table_format(pair[1].path)]
     if not matches:
         latest = files_of(history, {"": results[0].execution_id}) if results else []
@@ -88,8 +112,7 @@ def _labelled_files(
         hint = f"the latest one has {', '.join(tables)}" if tables else ""
         raise _problem(f"no successful run of {job.name} has a Parquet or CSV file {name}", hint)
     _check_one_step(matches, name)
-    has_times = job.spec.covers in (None, Covers.PREVIOUS_HOUR)
-    return [(found, _labels(result, has_times=has_times)) for result, found in matches]
+    return matches
 
 
 def _check_one_step(matches: Sequence[tuple[Result, RunFile]], name: str) -> None:
@@ -105,12 +128,13 @@ def _problem(reason: str, hint: str = "") -> InvalidDocument:
     return InvalidDocument([Problem("sql", reason, hint)])
 
 
-def _labels(result: Result, *, has_times: bool) -> dict[str, str]:
+def _labels(result: Result, found: RunFile, *, has_times: bool) -> dict[str, str]:
     labels = {"run_date": str(result.date)}
     if has_times:
         start = datetime.fromtimestamp(result.start_us // 1_000_000, UTC)
-        labels["run_time"] = f"{start:%Y-%m-%d %H:%M:%S}"
-    return labels
+        labels["run_time"] = f"{start:%Y-%m-%d %H:%M:%S}+00"
+    partitions = partitions_of(found.file.name).items()
+    return labels | {column: value for column, value in partitions if column not in LABEL_TYPES}
 
 
 def _table_files(

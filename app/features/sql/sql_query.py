@@ -136,7 +136,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
             "X-Chronos-Query": question.id,
         }
         if notice := notice_of(services, result):
-            headers[NOTICE_HEADER] = notice
+            headers[NOTICE_HEADER] = notice.encode("ascii", "backslashreplace").decode()
         return Reply(result.data, headers=headers, media_type=media)
     return answer(
         {
@@ -154,10 +154,11 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
 
 
 def notice_of(services: Services, result: SqlQueryResult) -> str:
-    """Return a warning if a query read runs, of which the older ones have left the nodes."""
+    """Return a warning if older runs have left the nodes, or if some days lack a file."""
     tables_of_runs = {"executions", "runs", "named_runs", "step_runs", "costs"}
     reads_runs = not tables_of_runs.isdisjoint(result.tables)
-    return window_notice(services.history) if reads_runs else ""
+    window = window_notice(services.history) if reads_runs else ""
+    return "; ".join(filter(None, (window, *result.notices)))
 
 
 def _media_types(header: str) -> list[str]:

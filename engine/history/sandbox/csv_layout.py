@@ -1,7 +1,7 @@
 """Finds out how a CSV file is written.
 
-DuckDB's sniffer does most of that. Left to itself, it takes a title row or the header that pandas
-writes for data, and reads a file with uneven rows as one column.
+DuckDB's sniffer does most of that. Left to itself, it takes a title row or the header of a pivot
+table for data, and reads a file with uneven rows as one column.
 """
 
 from __future__ import annotations
@@ -9,6 +9,8 @@ from __future__ import annotations
 import codecs
 import csv
 import gzip
+import re
+from collections.abc import Iterator
 from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
@@ -17,12 +19,16 @@ import duckdb
 from engine.history.sandbox.query_files import QueryFiles
 from engine.model.runs.tables import CsvLayout, TableColumn
 
-MISSING_WORDS: Final = ("NA", "NULL", "\\N")
-"""How R and databases write a missing value."""
+MISSING_WORDS: Final = ("NA", "#N/A", "NULL", "\\N")
+"""How R, spreadsheets and databases write a missing value."""
+TEXT: Final = "VARCHAR"
 HEAD_BYTES: Final = 64 * 1024
 SAMPLE_ROWS: Final = 20_480
 ALL_ROWS: Final = -1
 _DELIMITERS: Final = ",;\t|"
+_WORDS: Final[dict[str, Any]] = {"nullstr": ("", *MISSING_WORDS), "allow_quoted_nulls": False}
+_COMMA: Final[dict[str, Any]] = {"decimal_separator": ","}
+_CLEAR_DATE: Final = re.compile(r"%Y|%d\.%m\.%Y")
 _UNSET: Final = "(empty)"
 UNEVEN_ROWS: Final = "its rows have different numbers of columns"
 NOT_UNICODE: Final = "its encoding is neither UTF-8 nor UTF-16"
@@ -36,33 +42,54 @@ class _Sniffed(NamedTuple):
     layout: CsvLayout
     columns: tuple[TableColumn, ...]
 
-    @property
-    def text_columns(self) -> int:
-        return sum(column.type == "VARCHAR" for column in self.columns)
+    def converts_text_of(self, other: _Sniffed) -> bool:
+        """Return whether a column that is text in another reading has a type in this one."""
+        pairs = zip(self.columns, other.columns, strict=False)
+        return any(own.type != TEXT == theirs.type for own, theirs in pairs)
 
 
 def find_layout(
     cursor: duckdb.DuckDBPyConnection, files: QueryFiles, name: str, sample_rows: int
-) -> tuple[CsvLayout, tuple[TableColumn, ...]]:
+) -> tuple[CsvLayout | None, tuple[TableColumn, ...]]:
     """Return a CSV file's layout and columns, judged by its first `sample_rows` rows."""
     encoding, lines = _first_lines(files, name)
     if not any(map(str.strip, lines)):
-        raise UnreadableTable("it is empty")
+        return None, ()
     options: dict[str, Any] = {"encoding": encoding, "sample_size": sample_rows}
     found = _sniff(cursor, name, options)
     rows = [next(csv.reader([line], delimiter=found.layout.delim), []) for line in lines]
-    options |= {"delim": found.layout.delim, **_start_of_table(cursor, name, options, found, rows)}
+    options |= {"delim": found.layout.delim}
+    # R leaves out the name of the first column, which has the names of the rows.
+    has_short_header = found.layout.skip == 1 and 1 < len(rows[0]) == len(found.columns) - 1
+    if has_short_header:
+        options |= {"skip": 1, "header": False, "names": ["column0", *rows[0]]}
+    else:
+        options |= _start_of_table(cursor, name, options, found, rows)
     found = _sniff(cursor, name, options)
+    data = [row for row in rows[found.layout.skip + found.layout.header :] if row]
+    if len(data) > 1 and _has_column_of_missing_words(data):
+        found = _sniff(cursor, name, options := options | _WORDS)
     # NA is also a country, so it only means "missing" in a file that has it in place of numbers.
-    words: dict[str, Any] = {"nullstr": ("", *MISSING_WORDS), "allow_quoted_nulls": False}
-    if _has_column_of_missing_words(rows[found.layout.skip + 1 :]):
-        found = _sniff(cursor, name, options := options | words)
-    for guess in (words, {"decimal_separator": ","}):
-        if found.text_columns and guess.get("decimal_separator") != found.layout.delim:
+    guesses = [_WORDS, _COMMA, _WORDS | _COMMA] if found.layout.delim == ";" else [_WORDS]
+    for guess in guesses:
+        if any(column.type == TEXT for column in found.columns):
             other = _sniff(cursor, name, options | guess)
-            if other.text_columns < found.text_columns:
+            if other.converts_text_of(found):
                 found, options = other, options | guess
-    return found
+    return found.layout, tuple(_without_guesses(found, data))
+
+
+def _without_guesses(found: _Sniffed, data: list[list[str]]) -> Iterator[TableColumn]:
+    """Yield the columns, as text where another day's file could be read differently.
+
+    01/02/2027 may be a day in January or in February, and F may be a sex.
+    """
+    formats = {"DATE": found.layout.dateformat, "TIMESTAMP": found.layout.timestampformat}
+    for index, column in enumerate(found.columns):
+        cells = {row[index].lower() for row in data if index < len(row)}
+        is_ambiguous_date = not _CLEAR_DATE.match(formats.get(column.type) or "%Y")
+        is_word = column.type == "BOOLEAN" and not cells & {"true", "false"}
+        yield TableColumn(name=column.name, type=TEXT) if is_ambiguous_date or is_word else column
 
 
 def _start_of_table(
@@ -83,14 +110,16 @@ def _start_of_table(
         raise UnreadableTable(UNEVEN_ROWS)
     if skip < title_rows < len(rows):
         # A row of data can also have only its first cell, but then no header follows it.
-        below_title = _sniff(cursor, name, options | {"delim": delimiter, "skip": title_rows})
+        below_title = _sniff(cursor, name, options | {"skip": title_rows})
         skip = title_rows if below_title.layout.header else skip
-    has_unnamed_index = skip < len(rows) and rows[skip][:1] == [""]
-    return {"skip": skip, "header": True} if has_unnamed_index else {"skip": skip}
+    # The header of a pivot table has numbers, except for its first cell.
+    first_cell = "".join(rows[skip][:1]) if skip < len(rows) else ""
+    begins_with_value = first_cell.lstrip("+-")[:1].isdigit()
+    return {"skip": skip} if begins_with_value else {"skip": skip, "header": True}
 
 
 def _has_column_of_missing_words(rows: list[list[str]]) -> bool:
-    columns = zip(*filter(None, rows), strict=False)
+    columns = zip(*rows, strict=False)
     return any(set(cells) <= set(MISSING_WORDS) for cells in columns)
 
 

@@ -22,11 +22,11 @@ def local_columns(
 ) -> Container[int]:
     """Return the positions of the columns in which a time without a zone is a local time.
 
-    That is all of them if a query reads only views. The stored tables have UTC times of the same
-    type. To distinguish those, DuckDB binds a copy of the query in which each conversion to a zone
-    other than UTC returns another type, which then shows in the columns that derive from it.
+    That is all of them if a query reads only views and files. The stored tables have UTC times of
+    the same type. To distinguish those, DuckDB binds a copy of the query in which each conversion
+    to a zone other than UTC returns another type, which shows in the columns that derive from it.
     """
-    if query.tables and query.tables.isdisjoint((*EXPORTED, STEPS.name)):
+    if (query.tables or query.reads_run_files) and query.tables.isdisjoint((*EXPORTED, STEPS.name)):
         return range(sys.maxsize)
     if not (query.has_plan and re.search(r"time\s*zone", query.sql, re.IGNORECASE)):
         return ()

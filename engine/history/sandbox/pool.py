@@ -87,6 +87,8 @@ class SqlQueryResult:
     """The query plan, if it was requested: the tree, the tree as text, and the total time."""
     tables: tuple[str, ...] = ()
     """The published tables that the query names."""
+    notices: tuple[str, ...] = ()
+    """Warnings about the files that it reads."""
 
 
 def _no_rows_available(table: str) -> Iterable[Document]:
@@ -348,6 +350,7 @@ class SqlSandbox:
             elapsed_ms=header["elapsed_ms"],
             as_of_us=as_of,
             tables=tuple(header["tables"]),
+            notices=tuple(series.notice for series in request.series if series.notice),
         )
 
     def stream(

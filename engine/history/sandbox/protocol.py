@@ -14,7 +14,7 @@ from engine.model.runs.tables import TableProfile
 Format = Literal["json", "objects", "csv", "arrow", "parquet"]
 """`objects` is a JSON file with an object for each row."""
 Explain = Literal["", "plan", "analyze"]
-LABEL_TYPES: Final = {"run_date": "DATE", "run_time": "TIMESTAMP"}
+LABEL_TYPES: Final = {"run_date": "DATE", "run_time": "TIMESTAMPTZ"}
 REDUCE_QUERY_HINT: Final = (
     "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )
@@ -35,7 +35,7 @@ class TableFile(msgspec.Struct, frozen=True, kw_only=True):
 
     Attributes:
         table: its profile, if one was recorded.
-        labels: the values of further columns, which are named in `LABEL_TYPES`.
+        labels: the values of further columns, which are text unless they are in `LABEL_TYPES`.
         problem: the error of a query that needs the file, if it is not on this node.
     """
 
@@ -59,6 +59,8 @@ class FileSeries(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     files: list[TableFile] = []
     problem: str = ""
+    notice: str = ""
+    """A warning for the query's caller."""
 
 
 class ProfileRequest(msgspec.Struct, frozen=True, tag=True):

@@ -47,7 +47,9 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
 
     def add_table(self, file: TableFile) -> str:
         """Make a run's file readable, and return its name, which has a folder for each label."""
-        folders = "".join(f"{label}={quote(value)}/" for label, value in file.labels.items())
+        folders = "".join(
+            f"{label}={quote(value, safe='')}/" for label, value in file.labels.items()
+        )
         name = f"{ROOT}{folders}{len(self._paths)}.{table_format(file.name)}"
         self._paths[name] = Path(file.path)
         if file.problem:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import duckdb
@@ -14,6 +14,7 @@ from engine.history.sandbox.csv_layout import (
     ALL_ROWS,
     NOT_UNICODE,
     SAMPLE_ROWS,
+    TEXT,
     UNEVEN_ROWS,
     UnreadableTable,
     find_layout,
@@ -46,6 +47,7 @@ class _Shape(NamedTuple):
     layout: CsvLayout | None
     columns: tuple[tuple[str, str], ...]
     empty_columns: frozenset[str] = frozenset()
+    labels: tuple[str, ...] = ()
 
 
 def profile(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableFile) -> TableProfile:
@@ -73,17 +75,24 @@ def _find_shape(
     cursor: duckdb.DuckDBPyConnection, files: QueryFiles, name: str, sample_rows: int
 ) -> _Shape:
     if name.endswith(".parquet"):
-        table = cursor.sql(f"FROM read_parquet({quote_literal(name)}, hive_partitioning = false)")
+        try:
+            table = cursor.read_parquet(name, hive_partitioning=False)
+        except duckdb.InvalidInputException as error:
+            if "at least one non-root column" in str(error):
+                return _Shape(None, ())
+            raise
         return _Shape(None, tuple(zip(table.columns, map(str, table.types), strict=True)))
     layout, columns = find_layout(cursor, files, name, sample_rows)
     return _Shape(layout, tuple((column.name, column.type) for column in columns))
 
 
 def _count(cursor: duckdb.DuckDBPyConnection, name: str, shape: _Shape) -> TableProfile:
+    if not shape.columns:
+        return TableProfile(rows=0, columns=())
     if len(shape.columns) > limits.WATCHED_COLUMNS.maximum:
         raise UnreadableTable(f"it {limits.WATCHED_COLUMNS.reason}")
     counts = ", ".join(_count_of_values(*column) for column in shape.columns)
-    query = f"SELECT count(*), {counts} FROM ({_select([name], shape, (), ())})"  # noqa: S608  # names are quoted
+    query = f"SELECT count(*), {counts} FROM ({_select([name], shape, {})})"  # noqa: S608  # names are quoted
     ((rows, *values),) = cursor.execute(query).fetchall()
     columns = (
         TableColumn(name=column, type=kind, missing=rows - count)
@@ -135,25 +144,35 @@ def _select_series(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, series:
             absent.append(files.add_table(file))
         else:
             try:
-                groups[_shape_of(cursor, files, file)].append(files.add_table(file))
+                shape = _shape_of(cursor, files, file)._replace(labels=(*file.labels,))
+                groups[shape].append(files.add_table(file))
             except UnreadableTable as cause:
                 problem = f"{file.subject} cannot be read, because {cause}"
                 absent.append(files.add_table(structs.replace(file, problem=problem)))
-    if not groups:
+    readable = {shape: names for shape, names in groups.items() if shape.columns}
+    if not readable and absent:
         raise UnreadableTable(files.problem_of(absent[0]))
-    next(iter(groups.values())).extend(absent)  # opening one of these reports its problem
-    typed = {
-        column.lower()
-        for shape in groups
-        for column, _ in shape.columns
-        if column not in shape.empty_columns
-    }
-    selects = []
+    if not readable:
+        return "SELECT NULL::DATE AS run_date WHERE false"
+    usual = _usual_types(readable)
+    next(iter(readable.values())).extend(absent)  # opening one of these reports its problem
+    selects = (_select(names, shape, usual) for shape, names in readable.items())
+    return " UNION ALL BY NAME ".join(f"({select})" for select in selects)
+
+
+def _usual_types(groups: Mapping[_Shape, Sequence[str]]) -> dict[str, str]:
+    """Return the most frequent type of each column that has values, by its name in lower case."""
+    counts = defaultdict[str, Counter[str]](Counter)
     for shape, names in groups.items():
-        # An empty column would turn the numbers of other days into text.
-        untyped = [column for column in shape.empty_columns if column.lower() in typed]
-        selects.append(f"({_select(names, shape, series.files[0].labels, untyped)})")
-    return " UNION ALL BY NAME ".join(selects)
+        for column, kind in shape.columns:
+            if column not in shape.empty_columns:
+                counts[column.lower()][kind] += len(names)
+    usual = {}
+    for column, kinds in counts.items():
+        typed = [kind for kind, _ in kinds.most_common() if kind != TEXT]
+        is_mostly_text = 2 * kinds[TEXT] > kinds.total()
+        usual[column] = TEXT if is_mostly_text else "DOUBLE" if "DOUBLE" in typed else typed[0]
+    return usual
 
 
 def _shape_of(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableFile) -> _Shape:
@@ -167,21 +186,43 @@ def _shape_of(cursor: duckdb.DuckDBPyConnection, files: QueryFiles, file: TableF
         raise UnreadableTable(_cause(error)) from error
 
 
-def _select(
-    names: Iterable[str], shape: _Shape, labels: Collection[str], left_out: Collection[str]
-) -> str:
-    """Return the query for files of one shape. A label replaces a column of the same name."""
-    types = ", ".join(f"'{label}': {LABEL_TYPES[label]}" for label in labels)
+def _select(names: Iterable[str], shape: _Shape, usual: Mapping[str, str]) -> str:
+    """Return the query for files of one shape, given the `usual` types of all files.
+
+    A label replaces a column of the same name.
+    """
+    labels, paths = shape.labels, ", ".join(map(quote_literal, names))
+    types = ", ".join(f"'{label}': {LABEL_TYPES.get(label, TEXT)}" for label in labels)
     options = f"hive_types = {{{types}}}" if labels else "hive_partitioning = false"
-    paths = ", ".join(map(quote_literal, names))
-    columns = [column for column, _ in shape.columns]
     source = f"read_parquet([{paths}], {options})"
     if shape.layout is not None:
-        source = f"read_csv([{paths}], {options}, {_csv_options(shape.layout, shape.columns)})"
-        if len(columns) > 1:  # spreadsheets save an empty row as a line of separators
-            source += " WHERE " + " OR ".join(f"{_quoted(name)} IS NOT NULL" for name in columns)
-    selected = (name for name in columns if name not in left_out and name.lower() not in labels)
-    return f"SELECT {', '.join([*labels, *map(_quoted, selected)])} FROM {source}"  # noqa: S608  # names are quoted
+        # Where a column is usually text, 007 must not become 7.
+        read = [
+            (name, TEXT if usual.get(name.lower()) == TEXT else kind)
+            for name, kind in shape.columns
+        ]
+        source = f"read_csv([{paths}], {options}, {_csv_options(shape.layout, read)})"
+        if len(read) > 1:  # spreadsheets save an empty row as a line of separators
+            source += " WHERE " + " OR ".join(f"{_quoted(name)} IS NOT NULL" for name, _ in read)
+    selected = (
+        f"{_value(name, kind, usual.get(name.lower(), kind), shape)} AS {_quoted(name)}"
+        for name, kind in shape.columns
+        if name.lower() not in labels
+    )
+    return f"SELECT {', '.join([*map(_quoted, labels), *selected])} FROM {source}"  # noqa: S608  # names are quoted
+
+
+def _value(column: str, kind: str, usual_kind: str, shape: _Shape) -> str:
+    """Return a column's expression, which must not turn the numbers of other days into text."""
+    name = _quoted(column)
+    if column in shape.empty_columns:
+        return f"NULL::{usual_kind}"
+    if kind != TEXT or usual_kind == TEXT:
+        return name
+    converted = f"TRY_CAST({name} AS {usual_kind})"
+    opening = quote_literal(f"{PROBLEM_MARK}{column} is usually {usual_kind}, but is ")
+    problem = f"error(concat({opening}, left({name}, 60), ' on ', run_date))"
+    return f"if({converted} IS NULL AND {name} IS NOT NULL, {problem}, {converted})"
 
 
 def _csv_options(layout: CsvLayout, columns: Sequence[tuple[str, str]]) -> str:

@@ -236,7 +236,9 @@ class Worker:
         if isinstance(error, OUT_OF_MEMORY) or "Out of Memory Error" in text:
             return sql_error("exceeded the memory limit for queries", REDUCE_QUERY_HINT)
         if text.startswith(prefix := f"Invalid Input Error: {PROBLEM_MARK}"):
-            return sql_error(text.removeprefix(prefix), "chronosctl run files JOB lists its files")
+            return sql_error(
+                text.removeprefix(prefix), "chronosctl run files JOB --date DAY lists the files"
+            )
         return sql_error(text or type(error).__name__, SEE_SCHEMA)
 
 

@@ -91,12 +91,49 @@ def test_other_forms_of_tables(sandbox, store):
 
 
 @pytest.mark.parametrize(
+    ("content", "names", "rows"),
+    [
+        ("region,2025,2026\nEU,1,2\nUS,3,4\n", "region 2025 2026", [["EU", 1, 2], ["US", 3, 4]]),
+        ('"a"\t"b"\n"1"\t1.5\tx\n"2"\t2\ty\n', "column0 a b", [[1, 1.5, "x"], [2, 2, "y"]]),
+        (
+            "d,sex\n01/02/2027,F\n01/03/2027,F\n",
+            "d sex",
+            [["01/02/2027", "F"], ["01/03/2027", "F"]],
+        ),
+        ("a,b\nTrue,#N/A\nFalse,2\n", "a b", [[True, None], [False, 2]]),
+        ("a\tb\nx\t1,200\ny\t950\n", "a b", [["x", "1,200"], ["y", "950"]]),
+        ("a;b\n1.200;1,5\n950;NA\n", "a b", [["1.200", 1.5], ["950", None]]),
+        ("country,at\nNA,2027-01-01 09:30:00\n", "country at", [["NA", "2027-01-01T09:30:00"]]),
+    ],
+)
+def test_no_guess_changes_a_value(sandbox, store, content, names, rows):
+    result = query(sandbox, [store(content)])
+    assert ([column["name"] for column in result.columns], result.rows) == (names.split(), rows)
+
+
+def test_one_day_s_text_does_not_change_the_type_of_the_others(sandbox, store):
+    days = ("a,zip\nunknown,A1\n", "a,zip\n1989,B2\n986,C3\n", "a,zip\n5,12\n", "\n")
+    files = [store(text, day=f"2027-01-0{day}") for day, text in enumerate(days, 1)]
+    files.append(store(parquet(), "t.parquet", "2027-01-05"))
+    sql = "SELECT max(a), min(zip) FROM run_file('sales', 't')"
+    assert query(sandbox, files, sql + " WHERE run_date > '2027-01-01'").rows == [[1989, "12"]]
+    assert refusal(sandbox, files, sql) == "a is usually BIGINT, but is unknown on 2027-01-01"
+    assert query(sandbox, files[3:]).rows == []
+
+
+def test_the_folders_of_a_partitioned_table_are_columns(sandbox, store):
+    file = store(parquet(a=[1]), "t.parquet")
+    labels = {"run_date": "2027-01-01", "region": "New York/NY"}
+    rows = query(sandbox, [structs.replace(file, labels=labels)]).rows
+    assert rows == [["2027-01-01", "New York/NY", 1]]
+
+
+@pytest.mark.parametrize(
     ("content", "name", "cause"),
     [
         (CLEAN.encode("cp1252"), "t.csv", "neither UTF-8 nor UTF-16"),
         ("a,b\n1,2\n3,4,5\n6,7\n", "t.csv", "different numbers of columns"),
         ("a,b\n1,2\n3,4,5\n", "t.csv", "different numbers of columns"),
-        ("", "t.csv", "it is empty"),
         (CLEAN, "t.csv.gz", "not a complete gzip file"),
         (parquet(a=[1])[:-9], "t.parquet", "not a Parquet file"),
     ],

@@ -46,8 +46,14 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
     project.write({"fail": ""})
     failed = run_day(project, "sales", 2, "id,amount\n9,999\n")
 
+    run_day(project, "sales", 4, "id,amount\n1,666\n")  # a failed repeat keeps the result
+
     by_day = "SELECT run_date, sum(amount) FROM run_file('sales', 'orders-*.csv') GROUP BY 1"
     assert sorted(sql(node, by_day)) == [[day(4), 10], [day(3), 25]]
+    notice = node.request("POST", "/api/v1/sql", json={"sql": by_day})["notice"]
+    assert notice == f"sales has no successful run with orders-*.csv for {day(2)}"
+    printed = project.ctl("run", "files", "sales", f"orders-{day(4)}.csv", "--date", day(4))
+    assert printed.stdout == "id,amount\n1,10\n"
     assert f"the latest one has orders-{day(3)}.csv" in sql(node, "FROM run_file('sales', 'x.csv')")
     assert "did you mean default/sales" in sql(node, "FROM run_file('sale', 'x.csv')")
     results = node.request("GET", "/api/v1/jobs/default/sales/results")["results"]
@@ -67,6 +73,10 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
     (node.data_dir / "run-files" / "stored" / "default" / file["digest"]).unlink()
     assert f"of {day(3)} has been deleted" in sql(node, by_day)
     assert sql(node, by_day.replace("GROUP", f"WHERE run_date < '{day(3)}' GROUP"))[0][1] == 10
+
+    project.ctl("repair", "sales", "--date", day(3), "--mark-wrong", "--note", "late", "--yes")
+    project.ctl("repair", "sales", "--date", day(4), "--mark-done", "--note", "fine", "--yes")
+    assert sql(node, by_day) == [[day(4), 10]]
 
 
 def test_sql_reads_the_files_of_a_workflow_s_steps(project, node):
