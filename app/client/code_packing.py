@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
 
 from app.client.code_files import Selection, select_files
 from app.client.code_lock import Resolver, lock_of, saved_locks
+from app.client.notebook_dates import overwriting_line
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import LOCK, NewMember, write_archive
 from engine.model.jobs.code import Code, notebook_of
@@ -70,6 +71,10 @@ def pack(
         if notebook.removeprefix("./") not in names:
             reason = f"the notebook {notebook} is not among the packed files"
             raise InvalidDocument([Problem("code", reason, "write its path within the folder")])
+        if line := overwriting_line((folder / notebook).read_bytes()):
+            reason = f"{notebook} would ignore the run's date, because of the line {line[:80]}"
+            hint = "move that line to a cell of its own, and give the cell the tag parameters"
+            raise InvalidDocument([Problem("code", reason, hint)])
     earlier = chain(saved_locks(folder), earlier_locks)
     lock = lock_of(folder, names, commands, earlier, on_locking, resolve)
     files = (NewMember(f.name, f.path.read_bytes(), f.is_executable) for f in selection.files)

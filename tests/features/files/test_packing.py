@@ -1,6 +1,7 @@
 """Which files and packages of a folder become a job's code."""
 
 import io
+import json
 import os
 import subprocess
 import tomllib
@@ -167,3 +168,23 @@ def test_a_program_that_the_job_will_not_find_gets_a_warning(tmp_path, monkeypat
     warnings = " ".join(command_warnings(line, "", {}, is_here=True))
     assert bool(warnings) == bool(expected)
     assert all(part in warnings for part in expected)
+
+
+@pytest.mark.parametrize(
+    ("line", "tags", "is_refused"),
+    [
+        ('day = "2026-12-01"', [], True),
+        ("day: date = date.today()", [], True),
+        ('day = "2026-12-01"', ["parameters"], False),
+        ("day = pd.Timestamp(day)", [], False),
+        ('day = os.environ.get("CHRONOS_DATE", "2026-12-01")', [], False),
+    ],
+)
+def test_a_notebook_must_not_overwrite_its_date(tmp_path, index, line, tags, is_refused):
+    cell = {"cell_type": "code", "metadata": {"tags": tags}, "source": ["import os\n", line]}
+    write_files(tmp_path, {"a.ipynb": json.dumps({"cells": [cell]})})
+    if is_refused:
+        with pytest.raises(InvalidDocument, match="would ignore the run's date"):
+            pack(tmp_path, ["a.ipynb"], io.BytesIO())
+    else:
+        assert pack(tmp_path, ["a.ipynb"], io.BytesIO()).lock
