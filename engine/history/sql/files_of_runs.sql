@@ -5,4 +5,4 @@ SELECT execution_id, f.namespace, attempt, {
     'table_problem': coalesce(table_problem, '')
 }::JSON
 FROM run_files AS f JOIN executions ON id = execution_id AND attempt = attempts
-WHERE execution_id IN (SELECT unnest($ids::VARCHAR[])) AND ends_with(name, $suffix)
+WHERE execution_id IN (SELECT unnest($ids::VARCHAR[])) AND ends_with(name, $suffix::VARCHAR)
