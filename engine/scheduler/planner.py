@@ -147,6 +147,7 @@ def plan(
             is_late_period = line is not None and job.spec.covers is not None
             if is_late_period and (
                 view.has_earlier_period_open(job, first, now)
+                or (is_overtaking and view.has_run_to_recheck(job_id))
                 or (is_overtaking and _is_upstream_catching_up(view, job, first, now))
             ):
                 later.append((now + CHAIN_RECHECK_US, job_id, first))

@@ -126,7 +126,10 @@ DAYS_REACH = (
 )
 
 
-@pytest.mark.parametrize("seed", range(1, 4))
+NEXT_DAY_OVERTAKES_A_READY_RUN = (3008, 5127, 6824)
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3, *NEXT_DAY_OVERTAKES_A_READY_RUN])
 def test_every_period_ends_with_one_current_result(seed: int) -> None:
     assert broken_by("days", range(seed, seed + 1)) == []
 

@@ -68,6 +68,13 @@ class ScheduleView(RegionView, RunView):
         with self._lock:
             return has_earlier_period_open(self._state, job, fire_us, now)
 
+    def has_run_to_recheck(self, job_id: JobId) -> bool:
+        """Return whether a waiting run of a job may start now, as upstream work has ended."""
+        with self._lock:
+            return any(
+                key in self._state.awaited.ready for key in self._state.open_by_job.get(job_id, ())
+            )
+
     def next_us(self, job_id: JobId) -> Instant | None:
         """Return a job's next unclaimed fire time, or None if it has none."""
         return self._state.next_us.get(job_id)

@@ -39,7 +39,7 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
         "replaced_level",
-        *("has_earlier_period_open", "period_needs"),  # only the scheduler asks
+        *("has_earlier_period_open", "has_run_to_recheck", "period_needs"),  # for the scheduler
         "awaits_conversion",
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
         *("identity", "identities", "rules"),

@@ -140,8 +140,8 @@ class Warehouse:
             intruder = writer and writer.overwritten_by
             if not intruder or needed.link.unit != reader.work.link.unit:
                 continue
-            if self._was_released(intruder) or self._was_released_later(reader):
-                continue  # a documented limit
+            if self._was_released(intruder):  # a documented limit
+                continue
             if reader.origin == SCHEDULE:
                 is_repair = writer.origin == intruder.origin not in (SCHEDULE, RERUN)
                 # Later periods do not wait for a run that needs a repair.
@@ -158,11 +158,6 @@ class Warehouse:
             return False
         used = filter(None, request.basis.values())
         return any(each.origin != SCHEDULE or self._was_released(each) for each in used)
-
-    def _was_released_later(self, request: Request) -> bool:
-        """Return whether a scheduled run has waited for another that `wait_for_repair` held."""
-        used = filter(None, request.basis.values())
-        return request.origin == SCHEDULE and any(map(self._was_released, used))
 
     def _was_missed(self, request: Request) -> bool:
         was_down = any(start < request.fire_time < end - HOUR / 60 for start, end in self.outages)
