@@ -69,7 +69,7 @@ PLAIN_TEXT = {
     "retention": "keep rules.keep incidents keep_on_nodes",
     "role": "permissions denied not_own",
     "rota": "turn since",
-    "rule": "done_by longer_than quiet escalate_after remind_every runbook",
+    "rule": "done_by longer_than quiet escalate_after remind_every runbook attach",
     "scaler": "target wait startup cooldown workload url",
     "schema": "event_types definition",
     "secret": "hosts",
