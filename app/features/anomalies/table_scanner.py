@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -20,6 +21,8 @@ from engine.history.export.reader import Rows, SegmentReader
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
 from engine.model.runs.tables import TableProfile
+
+_LOG: Final = logging.getLogger(__name__)
 
 JOBS_PER_READ: Final = 20
 _JOBS_WITH_NEW_TABLES: Final = """
@@ -49,19 +52,20 @@ class TableScanner(SegmentReader):
         )
         jobs = sorted({job for (job,) in rows} | still_open.keys())
         for start in range(0, len(jobs), JOBS_PER_READ):
-            tables = self._tables(batch := jobs[start : start + JOBS_PER_READ])
+            stored = self._stored_tables(batch := jobs[start : start + JOBS_PER_READ])
             for job in batch:
-                yield from table_anomalies(job, tables[job], still_open.get(job, ()), now_us)
+                try:
+                    tables = [*map(_stored_table, stored[job])]
+                    yield from table_anomalies(job, tables, still_open.get(job, ()), now_us)
+                except Exception:  # a redaction may have changed a name or a profile
+                    _LOG.exception("the tables of job %s could not be examined", job)
         self._index = index
 
-    def _tables(self, jobs: list[JobId]) -> dict[JobId, list[StoredTable]]:
-        tables = defaultdict[JobId, list[StoredTable]](list)
-        for job, run, at_us, ended_us, name, text in self._fetch(
-            sql("stored_tables"), jobs=jobs, most=RUNS_NEEDED
-        ):
-            profile = msgspec.json.decode(text, type=TableProfile)
-            tables[job].append(StoredTable(run, at_us, ended_us, name, profile))
-        return tables
+    def _stored_tables(self, jobs: list[JobId]) -> dict[JobId, Rows]:
+        rows = defaultdict[JobId, Rows](list)
+        for job, *table in self._fetch(sql("stored_tables"), jobs=jobs, most=RUNS_NEEDED):
+            rows[job].append(tuple(table))
+        return rows
 
     def _fetch(self, query: str, **values: Any) -> Rows:
         def fetch_rows(db: duckdb.DuckDBPyConnection) -> Rows:
@@ -69,3 +73,8 @@ class TableScanner(SegmentReader):
             return db.execute(query, values).fetchall()
 
         return self._query(fetch_rows)
+
+
+def _stored_table(row: tuple[Any, ...]) -> StoredTable:
+    run, at_us, ended_us, name, profile = row
+    return StoredTable(run, at_us, ended_us, name, msgspec.json.decode(profile, type=TableProfile))

@@ -18,7 +18,7 @@ from app.node.context import NodeContext
 from app.node.services import Services
 from engine.core import limits
 from engine.core.english import counted
-from engine.core.errors import ChronosError, InvalidDocument, Problem
+from engine.core.errors import ChronosError, InvalidDocument, NotReady, Problem
 from engine.files.names import printable
 from engine.files.store import Area, ContentId
 from engine.history.queries.run_files import RunFile, files_of
@@ -26,13 +26,15 @@ from engine.history.sandbox.pool import QueryContext, SqlQueryResult
 from engine.history.sandbox.protocol import LABEL_TYPES, FileSeries, TableFile
 from engine.model.jobs.job import Job
 from engine.model.runs.tables import partitions_of, table_format
-from engine.model.workflows.workflow import is_step, workflow_id
+from engine.model.workflows.workflow import is_step
 from engine.timing.periods import Covers
 
 FETCH_S: Final = 10.0
-HISTORY_WAIT_S: Final = 2.0
+HISTORY_WAIT_S: Final = 8.0
 NAMES_SHOWN: Final = 10
-_NO_TABLE: Final = "is no table, because its name does not end in .parquet, .csv, .tsv or .csv.gz"
+_NO_TABLE: Final = (
+    "is not a table, because its name does not end in .parquet, .csv, .tsv or .csv.gz"
+)
 
 
 def preview_table(services: Services, found: RunFile, rows: int) -> SqlQueryResult:
@@ -57,10 +59,8 @@ def find_series(services: Services, ref: str, name: str) -> FileSeries:
     try:
         job, path = find_job(services, ref), name
         if is_step(job.id):
-            job, path = (
-                find_job(services, workflow_id(job.id)),
-                f"{job.id.partition('.')[2]}/{name}",
-            )
+            workflow, _, step = job.id.partition(".")
+            job, path = find_job(services, workflow), f"{step}/{name}"
         results = _results_of(services, job)
         matches = _matching_tables(services, job, results, path)
     except (Refusal, InvalidDocument) as error:
@@ -95,7 +95,8 @@ def _in_words(error: Refusal | InvalidDocument) -> str:
 def _results_of(services: Services, job: Job) -> list[Result]:
     if job.namespace not in services.team:
         raise _problem(f"reading the files of {job.name} needs execution:read in {job.namespace}")
-    services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
+    if not services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S):
+        raise NotReady("the node's history is behind, so run_file would miss the latest runs")
     results = current_results(services.history, job, limits.SQL_FILE_RUNS.maximum + 1)
     limits.SQL_FILE_RUNS.check(len(results), "sql")
     return results
@@ -117,8 +118,10 @@ def _matching_tables(
 
 def _check_one_step(matches: Sequence[tuple[Result, RunFile]], name: str) -> None:
     """Refuse a name without a step if several steps of one run have it, as it would mix tables."""
+    if "/" in name:
+        return
     steps: dict[str, str] = {}
-    for result, found in matches if "/" not in name else ():
+    for result, found in matches:
         step = found.path.partition("/")[0] if found.path != found.file.name else ""
         if (other := steps.setdefault(result.execution_id, step)) != step:
             raise _problem(f"the steps {other} and {step} both have {name}", f"use {step}/{name}")

@@ -55,7 +55,8 @@ class StreamedResult(Reply[SqlRows]):
         super().__init__(media_type=media_type)
         del self.headers["Content-Length"]
         self.headers.update({"X-Chronos-Truncated": "false", "X-Chronos-Query": query_id})
-        self.headers.update({NOTICE_HEADER: notice} if notice else {})
+        if text := "; ".join(filter(None, (notice, *stream.notices))):
+            self.headers[NOTICE_HEADER] = text.encode("ascii", "backslashreplace").decode()
         self._stream = stream
         self._is_framed = media_type == frames.MEDIA_TYPE
 

@@ -144,6 +144,7 @@ class SqlStream:
     Attributes:
         as_of_us: the time of an export whose rows are all included, or 0 if there is none yet.
         cancel: ends the query without blocking. Any thread may call it.
+        notices: warnings about the files that the query reads.
     """
 
     def __init__(
@@ -151,6 +152,7 @@ class SqlStream:
     ) -> None:
         self.as_of_us = as_of_us
         self.cancel = cancel
+        self.notices: tuple[str, ...] = ()
         self._chunks = chunks
         self._lock = threading.Lock()
 
@@ -350,7 +352,7 @@ class SqlSandbox:
             elapsed_ms=header["elapsed_ms"],
             as_of_us=as_of,
             tables=tuple(header["tables"]),
-            notices=tuple(series.notice for series in request.series if series.notice),
+            notices=_notices(request),
         )
 
     def stream(
@@ -375,7 +377,9 @@ class SqlSandbox:
             export_progress(self._export_dir)[1],
             self._chunks(running, request, context),
         )
-        return SqlStream(chunks, as_of, lambda: self._cancel(running))
+        stream = SqlStream(chunks, as_of, lambda: self._cancel(running))
+        stream.notices = _notices(request)
+        return stream
 
     def profile(self, file: TableFile, sight: Visibility = FULL_VISIBILITY) -> TableProfile:
         """Count the rows and the missing values of a stored table. This blocks.
@@ -622,6 +626,10 @@ def _request(
         return request
     filters = {name: request.condition(name) for name in request.hidden | request.filters}
     return replace(request, hidden={}, filters=filters, is_parallel=context.is_parallel)
+
+
+def _notices(request: QueryRequest) -> tuple[str, ...]:
+    return tuple(series.notice for series in request.series if series.notice)
 
 
 def _problem(reason: str, hint: str) -> InvalidDocument:

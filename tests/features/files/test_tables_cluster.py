@@ -2,6 +2,7 @@
 
 import pytest
 
+from app.features.sql.streaming import NOTICE_HEADER
 from tests.features.files.test_cluster import day, job, workflow
 from tests.kit.cluster import HTTP, wait_for
 from tests.kit.projects import Project, nodes_with_commands
@@ -52,6 +53,10 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
     assert sorted(sql(node, by_day)) == [[day(4), 10], [day(3), 25]]
     notice = node.request("POST", "/api/v1/sql", json={"sql": by_day})["notice"]
     assert notice == f"sales has no successful run with orders-*.csv for {day(2)}"
+    streamed = HTTP.post(
+        f"{node.url}/api/v1/sql", json={"sql": by_day}, headers={"Accept": "text/csv"}
+    )
+    assert streamed.headers[NOTICE_HEADER] == notice
     printed = project.ctl("run", "files", "sales", f"orders-{day(4)}.csv", "--date", day(4))
     assert printed.stdout == "id,amount\n1,10\n"
     assert f"the latest one has orders-{day(3)}.csv" in sql(node, "FROM run_file('sales', 'x.csv')")
