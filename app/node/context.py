@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from app.writes.gate import Gate
     from engine.core.clock import Clock
     from engine.dispatch.egress import Egress
-    from engine.history.sandbox.pool import Sql
+    from engine.history.sandbox.interface import Sql
     from engine.history.store import History
     from engine.raft.store import RaftStore
     from engine.scheduler.loop import Scheduler

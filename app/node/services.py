@@ -24,7 +24,7 @@ from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.history import Queries
 from engine.history.readable import Readable
-from engine.history.sandbox.pool import Sql
+from engine.history.sandbox.interface import Sql
 from engine.state.view import View
 
 

@@ -16,7 +16,8 @@ import pytest
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
 from engine.history.export.exporter import Exporter
-from engine.history.sandbox.pool import QueryContext, SqlSandbox
+from engine.history.sandbox.interface import QueryContext
+from engine.history.sandbox.pool import SqlSandbox
 from engine.history.storage.views import COMPUTED, published_schema
 from engine.history.store import History
 from tests.engine.history.events import CurrentJobs, committed, ended, story
@@ -204,7 +205,7 @@ def test_a_stream_that_takes_too_long_for_a_chunk_raises(exported) -> None:
     stream = sandbox.stream("SELECT count(*) FROM range(10000000) a, range(10000000) b", "csv")
     with pytest.raises(InvalidDocument, match="longer than 1 s"):
         stream.read()
-    assert not sandbox._alive
+    assert not sandbox._processes.alive
     assert not sandbox.running()
 
 
@@ -229,10 +230,10 @@ def test_a_stream_outlives_the_files_that_it_reads(
 def test_a_worker_starts_on_demand_is_reused_and_is_replaced_if_it_dies(exported) -> None:
     sandbox = SqlSandbox(exported[0].export_dir)
     try:
-        assert not sandbox._alive
+        assert not sandbox._processes.alive
         for number in (1, 2):
             assert sandbox.query(f"SELECT {number}", 1).rows == [[number]]
-        (worker,) = sandbox._alive
+        (worker,) = sandbox._processes.alive
         os.kill(worker.pid, 9)
         worker.wait()
         assert sandbox.query("SELECT 42", 1).rows == [[42]]

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 from app.node import worker_process
-from engine.history.sandbox import pool
+from engine.history.sandbox import processes
 from tests.kit.forks import Forked, Forks
 
 FOLDERS = ("tests/app/api/", "tests/app/cli/", "tests/app/pages/", "tests/features/")
@@ -55,6 +55,6 @@ def forked_workers(request):
     with pytest.MonkeyPatch.context() as patch:
         if request.node.nodeid.startswith(FOLDERS):
             replacement = SimpleNamespace(**vars(subprocess) | {"Popen": ForkedWorker})
-            for module in (pool, worker_process):
+            for module in (processes, worker_process):
                 patch.setattr(module, "subprocess", replacement)
         yield

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
-from engine.history.sandbox.pool import (
+from engine.history.sandbox.interface import (
     PLAIN_QUERY,
     QueryContext,
     RunningQuery,

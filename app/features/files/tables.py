@@ -22,7 +22,7 @@ from engine.core.errors import ChronosError, InvalidDocument, NotReady, Problem
 from engine.files.names import printable
 from engine.files.store import Area, ContentId
 from engine.history.queries.run_files import RunFile, files_of
-from engine.history.sandbox.pool import QueryContext, SqlQueryResult
+from engine.history.sandbox.interface import QueryContext, SqlQueryResult
 from engine.history.sandbox.protocol import LABEL_TYPES, FileSeries, TableFile
 from engine.model.jobs.job import Job
 from engine.model.runs.tables import partitions_of, table_format

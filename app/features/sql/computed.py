@@ -14,7 +14,7 @@ from app.node.services import Services
 from engine.core.clock import HOUR_US, rfc3339
 from engine.core.errors import NotReady
 from engine.core.ids import Instant
-from engine.history.sandbox.pool import QueryContext
+from engine.history.sandbox.interface import QueryContext
 from engine.history.sandbox.protocol import FileSeries
 from engine.history.storage.views import COSTS, FORECASTS
 from engine.model.jobs.job import Document

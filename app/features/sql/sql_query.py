@@ -23,7 +23,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
 from engine.history.retention.window import window_notice
-from engine.history.sandbox.pool import SqlQueryResult
+from engine.history.sandbox.interface import SqlQueryResult
 from engine.history.sandbox.protocol import Explain, Format
 from engine.model.jobs.job import Document
 from engine.model.kinds.query import sql_field_problems

@@ -17,7 +17,7 @@ from app.features.sql.schemas import SqlRows
 from app.sdk.chronos_client import frames
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
-from engine.history.sandbox.pool import SqlStream
+from engine.history.sandbox.interface import SqlStream
 
 T = TypeVar("T")
 

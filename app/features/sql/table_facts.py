@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument
-from engine.history.sandbox.pool import Sql
+from engine.history.sandbox.interface import Sql
 from engine.history.storage.views import COMPUTED
 from engine.model.jobs.job import Document
 
