@@ -15,7 +15,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.limits.limit import LimitExceeded
 from engine.files.store import Area, ContentId
 from engine.history.sandbox.pool import PROFILE_S
-from engine.history.sandbox.protocol import TableFile
+from engine.history.sandbox.protocol import MALFORMED_FIELD, TableFile
 from engine.model.runs.report import AttemptReport, StoredFile, name_problem
 from engine.model.runs.tables import table_format, table_name
 
@@ -25,7 +25,7 @@ _NAME_CHARS_MAX: Final = 58
 def with_profiles(node: NodeContext, namespace: str, report: AttemptReport) -> AttemptReport:
     """Return a report whose tables have their profiles, or a reason for having none. It blocks."""
     deadline_us = node.clock.monotonic_us() + int(PROFILE_S * 1e6)
-    files, tables, size = list[StoredFile](), 0, 0
+    files, malformed, tables, size = list[StoredFile](), set[str](), 0, 0
     for file in report.files:
         if not (file.digest and table_format(file.name)):
             files.append(file)
@@ -34,7 +34,11 @@ def with_profiles(node: NodeContext, namespace: str, report: AttemptReport) -> A
         elif node.clock.monotonic_us() > deadline_us:
             files.append(_unread(file, f"the tables before it took more than {PROFILE_S:g} s"))
         else:
-            profiled = _profiled(node, namespace, file)
+            try:
+                profiled = _profiled(node, namespace, file)
+            except InvalidDocument as error:
+                profiled = _unread(file, error.problems[0].reason)
+                malformed.add(file.name)
             size += len(msgspec.json.encode(profiled.table))
             if size > limits.TABLE_PROFILES.maximum:
                 profiled = _unread(file, f"it {limits.TABLE_PROFILES.reason}")
@@ -42,7 +46,12 @@ def with_profiles(node: NodeContext, namespace: str, report: AttemptReport) -> A
     metrics = report.metrics | {
         name: rows for name, rows in _row_counts(files).items() if name not in report.metrics
     }
-    return structs.replace(report, files=tuple(files), metrics=metrics)
+    warnings = (
+        f"the table {file.name} is not watched, because {file.table_problem}"
+        for file in files
+        if file.name in malformed
+    )
+    return structs.replace(report, files=tuple(files), metrics=metrics).with_warnings(*warnings)
 
 
 def _unread(file: StoredFile, reason: str) -> StoredFile:
@@ -50,6 +59,7 @@ def _unread(file: StoredFile, reason: str) -> StoredFile:
 
 
 def _profiled(node: NodeContext, namespace: str, file: StoredFile) -> StoredFile:
+    """Profile a table, or raise `InvalidDocument` if the fault lies in its content."""
     content = ContentId(Area.FILES, namespace, file.digest)
     if not node.dispatch.contents.has(content):
         return _unread(file, "the node that has it did not respond")
@@ -61,9 +71,9 @@ def _profiled(node: NodeContext, namespace: str, file: StoredFile) -> StoredFile
     except OSError as error:
         return _unread(file, f"no process could be started for it: {error.strerror}")
     except InvalidDocument as error:
-        problem = error.problems[0]
-        is_about_query = problem.field == "sql"
-        return _unread(file, f"reading it {problem.reason}" if is_about_query else problem.reason)
+        if error.problems[0].field == MALFORMED_FIELD:
+            raise
+        return _unread(file, f"reading it {error.problems[0].reason}")
     return structs.replace(file, table=table)
 
 

@@ -104,6 +104,7 @@ class ReportGenerator:
         self._figures: list[Figure] = []
         self._notes: list[str] = []  # of the view that is being drawn
         self._sentences: list[tuple[ReportPart, str]] = []
+        self._missing_dates: set[str] = set()
         self.queries: list[dict[str, Any]] = []
 
     def generate(self, name: str, definition: Definition | None) -> Report:
@@ -152,6 +153,7 @@ class ReportGenerator:
         for table in set(result.tables).intersection(self._unreadable):
             reason = f"reads {table}, which a scheduled report may not read"
             raise InvalidDocument([Problem("sql", reason, "generate the report on demand")])
+        self._missing_dates.update(f"{notice}." for notice in result.notices)
         columns = distinct_columns(result.columns)
         return in_zone(
             QueryResult(columns, result.rows or [], result.truncated, ""), parameters.zone, spec.sql
@@ -237,10 +239,11 @@ class ReportGenerator:
         sentences = sorted(self._sentences, key=lambda pair: not pair[0].leading)
         summary = " ".join(text for _, text in sentences if text) or _count_rows(tables)
         notice = window_notice(self._services.history, self._parameters.previous_us)
+        parts = self.warning, notice, *sorted(self._missing_dates), summary
         return Report(
             kind=name,
             title=definition.title,
-            summary=" ".join(filter(None, (self.warning, notice, summary))).strip(),
+            summary=" ".join(filter(None, parts)).strip(),
             figures=tuple(self._figures),
             sections=tuple(sections),
             **self._parameters.heading(),

@@ -361,7 +361,7 @@ def show_sql_result(data: types.SqlRows, output: Output) -> None:
         show(data["plan"], output, data["plan"]["text"].splitlines())
         return
     head = [column["name"] for column in data["columns"]]
-    lines = columns_of([head, *([cell(value) for value in row] for row in data["rows"])])
+    lines = columns_of([head, *([*map(_result_cell, row)] for row in data["rows"])])
     if head == EXPLAIN_COLUMNS:
         lines = [line for _, plan in data["rows"] for line in str(plan).splitlines()]
     names = distinct_names(head)
@@ -371,6 +371,11 @@ def show_sql_result(data: types.SqlRows, output: Output) -> None:
         _warn_truncated(len(records))
     if notice := data.get("notice"):
         print_notice(notice)
+
+
+def _result_cell(value: Any) -> str:
+    """Format a value of a result. A sum of money keeps its cents, but not its rounding error."""
+    return f"{value:.12g}" if isinstance(value, float) and abs(value) < 10**12 else cell(value)
 
 
 def _warn_truncated(count: int) -> None:

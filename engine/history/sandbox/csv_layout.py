@@ -18,6 +18,7 @@ import duckdb
 
 from engine.history.sandbox.query_files import QueryFiles
 from engine.model.runs.tables import CsvLayout, TableColumn
+from engine.model.saved_query import distinct_names
 
 MISSING_WORDS: Final = ("NA", "#N/A", "NULL", "\\N")
 """How R, spreadsheets and databases write a missing value."""
@@ -63,6 +64,8 @@ def find_layout(
     has_short_header = found.layout.skip == 1 and 1 < len(rows[0]) == len(found.columns) - 1
     if has_short_header:
         options |= {"skip": 1, "header": False, "names": ["column0", *rows[0]]}
+    elif stacked := _stacked_header(cursor, name, options, found, rows):
+        options |= stacked
     else:
         options |= _start_of_table(cursor, name, options, found, rows)
     found = _sniff(cursor, name, options)
@@ -90,6 +93,34 @@ def _without_guesses(found: _Sniffed, data: list[list[str]]) -> Iterator[TableCo
         is_ambiguous_date = not _CLEAR_DATE.match(formats.get(column.type) or "%Y")
         is_word = column.type == "BOOLEAN" and not cells & {"true", "false"}
         yield TableColumn(name=column.name, type=TEXT) if is_ambiguous_date or is_word else column
+
+
+def _stacked_header(
+    cursor: duckdb.DuckDBPyConnection,
+    name: str,
+    options: dict[str, Any],
+    found: _Sniffed,
+    rows: list[list[str]],
+) -> dict[str, Any]:
+    """Return the options for a header of two rows, as pandas writes for several aggregates.
+
+    The first row repeats a name, or both rows leave the first cell empty. A third row may name the
+    index. Without such a header, the result is empty.
+    """
+    if not rows[2:] or len({len(row) for row in rows[:3]}) > 1 or not any(rows[0][1:]):
+        return {}
+    upper, lower, third = rows[:3]
+    named = [cell for cell in upper if cell]
+    if len(set(named)) == len(named) and (upper[0] or lower[0]):
+        return {}
+    index_width = len([*takewhile(lambda cell: not cell, upper)])
+    index = third[:index_width] if index_width and not any(third[index_width:]) else []
+    levels = zip(upper[len(index) :], lower[len(index) :], strict=True)
+    names = [*index, *("_".join(filter(None, level)) for level in levels)]
+    names = distinct_names([name or f"column{number}" for number, name in enumerate(names)])
+    stacked = {"skip": 3 if index else 2, "header": False, "names": names}
+    is_header = index or _sniff(cursor, name, options | stacked).converts_text_of(found)
+    return stacked if is_header else {}
 
 
 def _start_of_table(

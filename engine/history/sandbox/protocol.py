@@ -15,6 +15,8 @@ Format = Literal["json", "objects", "csv", "arrow", "parquet"]
 """`objects` is a JSON file with an object for each row."""
 Explain = Literal["", "plan", "analyze"]
 LABEL_TYPES: Final = {"run_date": "DATE", "run_time": "TIMESTAMPTZ"}
+MALFORMED_FIELD: Final = "file"
+"""The field of a problem that lies in a table's content, and not in the limits of a query."""
 REDUCE_QUERY_HINT: Final = (
     "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )

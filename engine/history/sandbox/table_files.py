@@ -103,7 +103,9 @@ def _count(cursor: duckdb.DuckDBPyConnection, name: str, shape: _Shape) -> Table
 
 def _count_of_values(column: str, kind: str) -> str:
     name = _quoted(column)
-    return f"count({name})" + (f" FILTER (NOT isnan({name}))" * (kind in ("FLOAT", "DOUBLE")))
+    if kind in ("FLOAT", "DOUBLE"):
+        return f"count({name}) FILTER (NOT isnan({name}))"
+    return f"count({name})"
 
 
 def create_run_file(

@@ -36,6 +36,7 @@ from engine.history.sandbox.local_times import local_columns
 from engine.history.sandbox.parameters import bind_parameters as bound_values
 from engine.history.sandbox.plan import plan_document
 from engine.history.sandbox.protocol import (
+    MALFORMED_FIELD,
     REDUCE_QUERY_HINT,
     ProfileRequest,
     QueryRequest,
@@ -143,16 +144,16 @@ class Worker:
         try:
             return {}, msgspec.json.encode(self.tables.profile(file))
         except UnreadableTable as error:
-            reason = str(error)
+            problem = MALFORMED_FIELD, str(error)
         except duckdb.InterruptException:
-            reason = f"reading it took longer than {self._seconds_max:g} s"
+            problem = "sql", f"took longer than {self._seconds_max:g} s"
         except OUT_OF_MEMORY:
-            reason = "reading it exceeded the memory limit for queries"
+            problem = "sql", "exceeded the memory limit for queries"
         except Exception:  # the worker must respond to any error that a file causes
-            reason = DAMAGED
+            problem = MALFORMED_FIELD, DAMAGED
         finally:
             signal.alarm(0)
-        return {"problems": [["file", reason, ""]]}, b""
+        return {"problems": [[*problem, ""]]}, b""
 
     def _run_with_retries(
         self,

@@ -10,8 +10,9 @@ from msgspec import structs
 
 from app.features.files import tables
 from engine.core import limits
-from engine.core.errors import InvalidDocument
-from engine.history.sandbox.pool import QueryContext, SqlSandbox
+from engine.core.errors import InvalidDocument, NotReady
+from engine.history.sandbox.interface import QueryContext
+from engine.history.sandbox.pool import SqlSandbox
 from engine.history.sandbox.protocol import FileSeries, TableFile
 
 CLEAN = "region,day,amount\nNA,2027-01-13,1.5\nMünchen,2027-01-14,\n"
@@ -100,6 +101,11 @@ def test_other_forms_of_tables(sandbox, store):
             "d sex",
             [["01/02/2027", "F"], ["01/03/2027", "F"]],
         ),
+        (",a,a\n,sum,mean\nshop,,\nEU,3,1.5\n", "shop a_sum a_mean", [["EU", 3, 1.5]]),
+        (",a,a\nyear,2025,2026\nshop,,\nEU,3,4\n", "shop a_2025 a_2026", [["EU", 3, 4]]),
+        ("shop,a,a\n,sum,mean\nEU,3,1.5\n", "shop a_sum a_mean", [["EU", 3, 1.5]]),
+        ("id,a,a\n1,x,y\n2,,\n", "id a a_1", [[1, "x", "y"], [2, None, None]]),
+        (",a,b\n0,x,y\n1,,\n", "column0 a b", [[0, "x", "y"], [1, None, None]]),
         ("a,b\nTrue,#N/A\nFalse,2\n", "a b", [[True, None], [False, 2]]),
         ("a\tb\nx\t1,200\ny\t950\n", "a b", [["x", "1,200"], ["y", "950"]]),
         ("a;b\n1.200;1,5\n950;NA\n", "a b", [["1.200", 1.5], ["950", None]]),
@@ -185,7 +191,7 @@ def test_calls_work_in_any_statement_and_fail_only_if_they_are_made(sandbox, sto
     assert "not allowed" in refusal(sandbox, files, f"FROM read_csv('{files[0].path}')")
 
 
-def test_a_query_beyond_the_limits_is_refused(sandbox, monkeypatch):
+def test_a_query_that_would_miss_runs_or_exceed_the_limits_is_refused(sandbox, monkeypatch):
     calls = (f"run_file('sales', '{number}')" for number in range(21))
     assert "20 different calls" in refusal(sandbox, [], "FROM " + ", ".join(calls))
 
@@ -197,3 +203,7 @@ def test_a_query_beyond_the_limits_is_refused(sandbox, monkeypatch):
     view = SimpleNamespace(applied_index=0)
     services = SimpleNamespace(team={"default"}, history=history, view=view, context=None)
     assert "100,000 runs" in tables.find_series(services, "sales", "t.csv").problem
+
+    history.wait_for = lambda *_: False
+    with pytest.raises(NotReady, match="would miss the latest runs"):
+        tables.find_series(services, "sales", "t.csv")

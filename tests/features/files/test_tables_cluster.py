@@ -1,5 +1,7 @@
 """Tables that real commands store: their metrics, their anomalies, and SQL across their days."""
 
+import json
+
 import pytest
 
 from app.features.sql.streaming import NOTICE_HEADER
@@ -57,6 +59,10 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
         f"{node.url}/api/v1/sql", json={"sql": by_day}, headers={"Accept": "text/csv"}
     )
     assert streamed.headers[NOTICE_HEADER] == notice
+    project.write({"query.yaml": json.dumps({"kind": "query", "name": "days", "sql": by_day})})
+    project.ctl("apply", "-f", project.folder / "query.yaml")
+    assert notice in HTTP.get(f"{node.url}/api/v1/reports/default/days?format=html").text
+    assert "121118.78" in project.ctl("sql", "SELECT 121118.78::DOUBLE AS total").stdout
     printed = project.ctl("run", "files", "sales", f"orders-{day(4)}.csv", "--date", day(4))
     assert printed.stdout == "id,amount\n1,10\n"
     assert f"the latest one has orders-{day(3)}.csv" in sql(node, "FROM run_file('sales', 'x.csv')")
@@ -110,6 +116,14 @@ def test_a_lost_column_is_an_anomaly_until_it_is_back(project, node):
     assert node.request("GET", f"/api/v1/findings/{anomaly['id']}/runs")["total"] <= 1
     run_day(project, "watched", 2, "id,amount\n2,20\n")
     wait_for(lambda: not anomalies(), 90)
+
+
+def test_a_malformed_table_is_a_warning(project):
+    project.write({"orders.csv": "a,b\n1,2\n3,4,5\n6,7\n"})
+    project.apply(job("ragged", 'cp orders.csv "$CHRONOS_FILES"', code="."))
+    assert project.succeed("ragged")["warnings"] == [
+        "the table orders.csv is not watched, because its rows have different numbers of columns"
+    ]
 
 
 def test_tables_beyond_the_limits_say_so(project, node):
