@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from fnmatch import fnmatchcase
 from typing import Final
 
 IGNORE_FILES: Final = (".gitignore", ".chronosignore")
@@ -31,3 +32,12 @@ def name_problem(name: str) -> str:
 def printable(name: str) -> str:
     """Return a name as it can be stored and shown, even if `name_problem` refuses it."""
     return _UNPRINTABLE.sub("\ufffd", name[:NAME_BYTES_MAX])
+
+
+def matches_pattern(name: str, pattern: str) -> bool:
+    """Return whether a name fits a pattern, in which only `*` and `?` are wildcards.
+
+    >>> matches_pattern("plots/a[1].png", "*[1].png")
+    True
+    """
+    return fnmatchcase(name, pattern.replace("[", "[[]"))

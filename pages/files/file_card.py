@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import json
+import posixpath
 import shlex
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final, Literal
+from urllib.parse import unquote
 
 import streamlit as st
 from streamlit.delta_generator import DeltaGenerator
@@ -19,7 +22,9 @@ from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import plain
 from app.console.widgets.run_filter import open_in_sql
 from engine.core.english import file_size
+from engine.files.media import is_text
 from engine.model.parameter import quote_literal
+from engine.model.runs.tables import table_format
 from pages.files import previews
 from pages.files.frame import sandboxed_frame
 from pages.files.notebook import show_notebook
@@ -32,7 +37,6 @@ Kind = Literal["image", "svg", "table", "markdown", "json", "html", "notebook", 
 
 KINDS: Final[dict[str, Kind]] = {
     **dict.fromkeys((".png", ".jpg", ".jpeg", ".gif", ".webp"), "image"),
-    **dict.fromkeys((".parquet", ".csv", ".tsv"), "table"),
     **dict.fromkeys((".md", ".markdown"), "markdown"),
     **dict.fromkeys((".html", ".htm"), "html"),
     ".svg": "svg",
@@ -48,6 +52,7 @@ START_BYTES: Final = 4 * previews.TEXT_CHARS_MAX + 4
 """How much of a text is read: enough to fill a preview, and to notice that there is more."""
 TABLE_ROWS: Final = 50
 DOCUMENT_HEIGHT_PX: Final = 520
+DOCUMENT_IMAGES_MAX: Final = 30
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +74,8 @@ class ResultFile:
 
     @property
     def kind(self) -> Kind:
+        if table_format(self.name):
+            return "table"
         return KINDS.get(previews.suffix_of(self.name), "other")
 
     @property
@@ -137,7 +144,7 @@ def _preview(
             with header:
                 open_in_sql(console, file.sql, label="Query all days")
     elif file.kind in ("other", "markdown"):
-        _show_start(file, _read_start(console, file, START_BYTES))
+        _show_start(console, file, _read_start(console, file, START_BYTES))
     elif size > SHOWN_BYTES_MAX:
         _read_start(console, file, 1)
         _notice(f"The console shows files of up to {file_size(SHOWN_BYTES_MAX)}.")
@@ -168,14 +175,35 @@ def _is_requested(console: Console, file: ResultFile) -> bool:
     return False
 
 
-def _show_start(file: ResultFile, start: bytes) -> None:
-    if not previews.is_text(start):
+def _show_start(console: Console, file: ResultFile, start: bytes) -> None:
+    if not is_text(start):
         _notice("There is no preview for this type of file.")
     elif file.kind == "markdown":
         with st.container(border=True, key=f"document_{file.key}"):
-            previews.show_markdown(previews.decode(start))
+            previews.show_markdown(previews.decode(start), _image_finder(console, file))
     else:
         previews.show_text(previews.decode(start), previews.language_of(file.name))
+
+
+def _image_finder(console: Console, document: ResultFile) -> Callable[[str], str]:
+    """Return a function that turns the path of an image beside a document into a data URL."""
+    bytes_left, reads_left = LOADED_BYTES_MAX, DOCUMENT_IMAGES_MAX
+
+    def find_image(path: str) -> str:
+        nonlocal bytes_left, reads_left
+        if bytes_left <= 0 or reads_left <= 0:
+            return path
+        reads_left -= 1
+        name = posixpath.normpath(posixpath.join(posixpath.dirname(document.name), unquote(path)))
+        image = replace(document, listed=document.listed | {"name": name})
+        try:
+            content = _read_start(console, image, bytes_left)
+            bytes_left -= len(content)
+            return previews.image_url(content) if bytes_left else path
+        except (ApiError, previews.UnreadableFileError):  # the browser shows its description
+            return path
+
+    return find_image
 
 
 def _show_whole(file: ResultFile, content: bytes) -> None:

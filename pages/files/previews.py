@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import PurePosixPath
 from typing import Any, Final
 
@@ -12,18 +12,13 @@ import plotly.graph_objects as go
 import streamlit as st
 
 from analytics.charts.parts import CONFIG
+from engine.files.media import bitmap_type
 
 TEXT_CHARS_MAX: Final = 100_000
 """A browser takes seconds to format a longer text."""
 SHORT_LINES_MAX: Final = 14
 HEIGHT_PX: Final = 340
 """The height of a preview that scrolls, and of a figure that does not set its own."""
-_IMAGE_SIGNATURES: Final = {
-    "image/png": rb"\x89PNG",
-    "image/jpeg": rb"\xff\xd8\xff",
-    "image/gif": rb"GIF8",
-    "image/webp": rb"(?s)RIFF....WEBP",
-}
 _LANGUAGES: Final = {
     ".py": "python",
     ".r": "r",
@@ -40,6 +35,7 @@ _LANGUAGES: Final = {
 _CODE_OR_PRICE: Final = re.compile(
     r"(?s)(```.*?(?:```|\Z)|`[^`\n]*`|\$\$|\\\$)|\$(?=\d[\d,.]*+(?![$^_\\]))"
 )
+_LOCAL_IMAGE: Final = re.compile(r"(!\[[^\]\n]{0,500}\]\()([^\s():]{1,1000})(?=[ )])")
 
 
 class UnreadableFileError(ValueError):
@@ -55,23 +51,20 @@ def language_of(name: str) -> str | None:
     return _LANGUAGES.get(suffix_of(name))
 
 
-def is_text(content: bytes) -> bool:
-    """Return whether a file, or its beginning, looks like text."""
-    start = content[:4096].decode(errors="replace")
-    return "\0" not in start and start.count("\ufffd") <= 1 + len(start) // 20
-
-
 def decode(content: bytes) -> str:
     return content.decode("utf-8-sig", errors="replace")
 
 
 def show_image(content: bytes, alt: str) -> None:
     """Show a bitmap. Only the browser decodes it, because it may expand to gigabytes."""
-    for media_type, signature in _IMAGE_SIGNATURES.items():
-        if re.match(signature, content):
-            st.image(f"data:{media_type};base64,{base64.b64encode(content).decode()}", alt=alt)
-            return
-    raise UnreadableFileError("it is not a PNG, JPEG, GIF or WebP image")
+    st.image(image_url(content), alt=alt)
+
+
+def image_url(content: bytes) -> str:
+    """Return a bitmap as a data URL, or raise `UnreadableFileError`."""
+    if not (media_type := bitmap_type(content)):
+        raise UnreadableFileError("it is not a PNG, JPEG, GIF or WebP image")
+    return f"data:{media_type};base64,{base64.b64encode(content).decode()}"
 
 
 def show_text(text: str, language: str | None = None) -> None:
@@ -81,9 +74,13 @@ def show_text(text: str, language: str | None = None) -> None:
     note_if_shortened(text)
 
 
-def show_markdown(text: str) -> None:
-    """Show the beginning of a Markdown text. HTML in it is shown as text."""
-    st.markdown(escape_prices(text[:TEXT_CHARS_MAX]), anchors=False)
+def show_markdown(text: str, find_image: Callable[[str], str] = str) -> None:
+    """Show the beginning of a Markdown text. HTML in it is shown as text.
+
+    `find_image` returns the URL of an image that the text names by a relative path.
+    """
+    shown = escape_prices(text[:TEXT_CHARS_MAX])
+    st.markdown(_LOCAL_IMAGE.sub(lambda link: link[1] + find_image(link[2]), shown), anchors=False)
     note_if_shortened(text)
 
 

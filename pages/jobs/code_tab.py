@@ -15,6 +15,7 @@ from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.core.english import counted, file_size
+from engine.files.media import is_text
 from pages.files import previews
 from pages.files.code_reference import describe_code
 from pages.files.notebook import show_notebook
@@ -80,7 +81,7 @@ def _file_viewer(console: Console, job: types.Job, code: types.JobCode) -> None:
         _download_button("Download", read, PurePosixPath(name).name)
     if sizes[name] > VIEWED_BYTES_MAX:
         st.caption(f"This file has {file_size(sizes[name])}, which is too large to show.")
-    elif not previews.is_text(content := read()):
+    elif not is_text(content := read()):
         st.caption(f"This is a binary file of {file_size(sizes[name])}.")
     else:
         _show_source(name, content)

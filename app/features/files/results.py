@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date
-from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from msgspec import structs
@@ -14,6 +13,7 @@ from msgspec import structs
 from engine.core import limits
 from engine.core.clock import FOREVER_US
 from engine.core.ids import ExecutionId, Instant
+from engine.files.names import matches_pattern
 from engine.history.queries.run_files import RunFile, files_of
 from engine.history.queries.work import read_work
 from engine.history.readable import Readable, fetch_all
@@ -104,12 +104,11 @@ def files_named(
     """
     by_run = {result.execution_id: result for result in results}
     suffix = re.split(r"[*?/]", pattern)[-1]
-    pattern = pattern.replace("[", "[[]")
     exact, in_steps = list[tuple[Result, RunFile]](), list[tuple[Result, RunFile]]()
     for found in files_of(history, {run: run for run in by_run}, suffix):
         run, _, path = found.path.partition("/")
-        if fnmatchcase(path, pattern):
+        if matches_pattern(path, pattern):
             exact.append((by_run[run], found._replace(path=path)))
-        elif fnmatchcase(found.file.name, pattern):
+        elif matches_pattern(found.file.name, pattern):
             in_steps.append((by_run[run], found._replace(path=path)))
     return sorted(exact or in_steps, key=lambda pair: pair[0].start_us, reverse=True)

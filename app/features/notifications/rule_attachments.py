@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from fnmatch import fnmatchcase
 from typing import Final
 
 from app.features.notifications.attachments import Attachments
@@ -13,6 +12,7 @@ from app.node.context import NodeContext
 from app.writes.selectors import recipients_of
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId
+from engine.files.names import matches_pattern
 from engine.history.queries.run_files import RunFile, files_of
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE, SCHEMES
@@ -88,6 +88,5 @@ def _may_receive(rule: Rule, channel: str, namespace: str) -> bool:
 
 
 def _matches(found: RunFile, pattern: str) -> bool:
-    """Only `*` and `?` are wildcards. In a workflow, the step's folder may be left out."""
-    pattern = pattern.replace("[", "[[]")
-    return fnmatchcase(found.path, pattern) or fnmatchcase(found.file.name, pattern)
+    """In a workflow, the step's folder may be left out."""
+    return matches_pattern(found.path, pattern) or matches_pattern(found.file.name, pattern)

@@ -17,18 +17,13 @@ from app.writes.job_refs import lookup_job
 from engine.core import limits
 from engine.core.english import counted, file_size
 from engine.core.errors import InvalidDocument
+from engine.files.media import bitmap_type, is_text
 from engine.history.queries.run_files import RunFile
 from engine.model.kinds.report import PinnedFile
 from engine.model.runs.tables import table_format
 from engine.model.saved_query import distinct_columns
 
 SVG: Final = "image/svg+xml"
-_IMAGE_SIGNATURES: Final = {
-    b"\x89PNG\r\n\x1a\n": "image/png",
-    b"\xff\xd8\xff": "image/jpeg",
-    b"GIF87a": "image/gif",
-    b"GIF89a": "image/gif",
-}
 _MARKDOWN_SUFFIXES: Final = (".md", ".markdown")
 _DOCUMENT_SUFFIXES: Final = (".html", ".htm", ".ipynb", ".pdf")
 """These can be text, but their source is of no use to a reader."""
@@ -119,18 +114,16 @@ class PinnedFiles:
     def _image_or_text(self, found: RunFile, file: ShownFile) -> Section:
         name, limit = found.path.lower(), limits.REPORT_FILE_TEXT
         start = read_run_file(self._services.context, found, limit.maximum)
-        known = (media for sign, media in _IMAGE_SIGNATURES.items() if start.startswith(sign))
-        if media_type := next(known, SVG if name.endswith(".svg") and b"<svg" in start else ""):
+        is_svg = name.endswith(".svg") and b"<svg" in start
+        if media_type := SVG if is_svg else bitmap_type(start):
             return Section(title="", file=self._image(found, file, media_type))
-        text = start.decode("utf-8-sig", errors="replace")
-        is_binary = "\0" in text or text.count("\ufffd") > 1 + len(text) // 20
-        if is_binary or name.endswith(_DOCUMENT_SUFFIXES):
+        if not is_text(start) or name.endswith(_DOCUMENT_SUFFIXES):
             raise FileUnavailable("a report shows only images, tables, Markdown and text")
         is_whole = found.file.size_bytes <= limit.maximum
         return Section(
             title="",
             prose=() if is_whole else (f"Only its first {limit.amount} are shown.",),
-            code=printable(text),
+            code=printable(start.decode("utf-8-sig", errors="replace")),
             file=structs.replace(
                 file, kind="markdown" if name.endswith(_MARKDOWN_SUFFIXES) else "text"
             ),

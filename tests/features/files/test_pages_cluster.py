@@ -81,6 +81,14 @@ def test_each_type_of_file_has_its_preview(project, pages):
     assert len(app.get("download_button")) == len(files)
 
 
+def test_markdown_shows_the_images_of_its_run(project, pages):
+    text = "![Sales](../a%20b.png) ![Lost](none.png)"
+    files = {"a b.png": image("png"), "notes/day.md": text}
+    app = results_of(pages, leave_files(project, "illustrated", files))
+    [url] = images(app)
+    assert f"![Sales]({url}) ![Lost](none.png)" in [each.value for each in app.markdown]
+
+
 def test_a_table_has_types_a_row_count_and_a_query(project, pages, requests):
     files = {"it's.parquet": parquet(hour=range(1200)), "shops.tsv": "shop\tamount\n<b>\t1.5\n"}
     app = results_of(pages, leave_files(project, "tables", files))
