@@ -15,7 +15,7 @@ from app.client.api import ApiClient
 from app.client.code_lock import lock_key
 from app.client.code_packing import PackedCode, commands_in, pack, upload
 from app.client.errors import ApiError
-from engine.core.english import counted, file_size
+from engine.core.english import abridged_list, counted, file_size
 from engine.core.errors import InvalidDocument, Problem
 from engine.files.code_archive import LOCK, CodeArchive
 from engine.model.jobs.code import code_document
@@ -118,7 +118,7 @@ def _announce_locking() -> None:
 
 
 def _report(folder: Path, packed: PackedCode) -> None:
-    files, left_out = packed.selection
+    files, left_out, ignored = packed.selection
     size = file_size(sum(file.size for file in files))
     count = packed.lock.count(b"[[packages]]")
     packages = f" and {counted(count, 'locked package')}" if count else ""
@@ -126,6 +126,8 @@ def _report(folder: Path, packed: PackedCode) -> None:
         f"code {packed.code.digest[:12]}: {counted(len(files), 'file')} ({size}){packages} "
         f"from {folder}"
     )
+    if visible := [name for name in ignored if not name.startswith(".")]:  # not the caches of tools
+        print_notice(f"ignored: {abridged_list(visible, LEFT_OUT_SHOWN)}")
     for name, reason in [*left_out.items()][:LEFT_OUT_SHOWN]:
         print_warning(f"{name} is left out, because {reason}")
     if len(left_out) > LEFT_OUT_SHOWN:

@@ -46,10 +46,14 @@ class SourceFile(NamedTuple):
 
 
 class Selection(NamedTuple):
-    """The files to pack, in order, and the reason for each omission that may surprise."""
+    """The files to pack, in order, and the reason for each omission that may surprise.
+
+    `ignored` has the files and folders that the ignore files exclude.
+    """
 
     files: list[SourceFile]
     left_out: dict[str, str]
+    ignored: list[str]
 
 
 class _Rules(NamedTuple):
@@ -65,10 +69,10 @@ def select_files(folder: Path) -> Selection:
     Raises:
         InvalidDocument: the folder cannot be read, is empty, or exceeds a limit.
     """
-    folder, selection = folder.resolve(), Selection([], {})
+    folder, selection = folder.resolve(), Selection([], {}, [])
     try:
         outer = _outer_rules(folder)
-        for file in _walk(folder, folder, outer, selection.left_out):
+        for file in _walk(folder, folder, outer, selection):
             selection.files.append(file)
             if len(selection.files) >= limits.CODE_FILES.maximum:  # the lock is a file too
                 raise _too_many(selection.files)
@@ -125,7 +129,7 @@ def _is_ignored(path: str, rules: list[_Rules]) -> bool:
 
 
 def _walk(
-    root: Path, folder: Path, outer: list[_Rules], left_out: dict[str, str]
+    root: Path, folder: Path, outer: list[_Rules], selection: Selection
 ) -> Iterator[SourceFile]:
     rules = outer + _rules_in(folder)
     with os.scandir(folder) as listing:
@@ -133,18 +137,21 @@ def _walk(
     for entry in entries:
         path, is_folder = Path(entry.path), entry.is_dir()
         name = entry.path.removeprefix(os.path.join(root, ""))
-        if entry.name in _NEVER_PACKED or _is_ignored(entry.path + "/" * is_folder, rules):
+        if entry.name in _NEVER_PACKED:
             continue
-        if is_folder and any((path / marker).exists() for marker in _ENVIRONMENT_MARKERS):
+        if is_folder and any(os.path.exists(path / marker) for marker in _ENVIRONMENT_MARKERS):
             continue
-        if problem := name_problem(name) or (entry.is_symlink() and _link_problem(path, root)):
-            left_out[printable(name)] = problem
+        ending = "/" if is_folder else ""
+        if _is_ignored(entry.path + ending, rules):
+            selection.ignored.append(printable(name) + ending)
+        elif problem := name_problem(name) or (entry.is_symlink() and _link_problem(path, root)):
+            selection.left_out[printable(name)] = problem
         elif is_folder:
-            yield from _walk(root, path, rules, left_out)
+            yield from _walk(root, path, rules, selection)
         elif stat.S_ISREG((status := entry.stat()).st_mode):
             yield SourceFile(name, path, status.st_size, bool(status.st_mode & stat.S_IXUSR))
         else:
-            left_out[name] = "it is not a regular file"
+            selection.left_out[name] = "it is not a regular file"
 
 
 def _link_problem(link: Path, root: Path) -> str:

@@ -67,14 +67,8 @@ def pack(
     """
     selection = select_files(folder)
     names = {file.name for file in selection.files}
-    for notebook in filter(None, map(notebook_of, commands)):
-        if notebook.removeprefix("./") not in names:
-            reason = f"the notebook {notebook} is not among the packed files"
-            raise InvalidDocument([Problem("code", reason, "write its path within the folder")])
-        if line := overwriting_line((folder / notebook).read_bytes()):
-            reason = f"{notebook} would ignore the run's date, because of the line {line[:80]}"
-            hint = "move that line to a cell of its own, and give the cell the tag parameters"
-            raise InvalidDocument([Problem("code", reason, hint)])
+    for command in commands:
+        _check_notebook(folder, names, command)
     earlier = chain(saved_locks(folder), earlier_locks)
     lock = lock_of(folder, names, commands, earlier, on_locking, resolve)
     files = (NewMember(f.name, f.path.read_bytes(), f.is_executable) for f in selection.files)
@@ -91,6 +85,24 @@ def pack(
         is_dirty = bool(_git(folder, "status", "--porcelain", "--", "."))
     code = Code(digest=digest.hexdigest(), commit=commit, is_dirty=is_dirty)
     return PackedCode(code, archive, selection, lock)
+
+
+def _check_notebook(folder: Path, names: Collection[str], command: str) -> None:
+    """Refuse a command that is meant to run a notebook, but would fail or use another date."""
+    reason = hint = ""
+    start, suffix, _ = command.strip().lstrip("\"'").removeprefix("./").partition(".ipynb")
+    if not (notebook := notebook_of(command)):
+        if suffix and start + suffix in names:
+            reason = f"a shell cannot run the notebook {start}{suffix} with arguments or spaces"
+            hint = "put a path with spaces in quotes, and pass any values in env"
+    elif notebook.removeprefix("./") not in names:
+        reason = f"the notebook {notebook} is not among the packed files"
+        hint = "write its path within the folder"
+    elif line := overwriting_line((folder / notebook).read_bytes()):
+        reason = f"{notebook} would ignore the run's date, because of the line {line[:80]}"
+        hint = "move that line to a cell of its own, and give the cell the tag parameters"
+    if reason:
+        raise InvalidDocument([Problem("code", reason, hint)])
 
 
 def _git(folder: Path, *arguments: str) -> str:

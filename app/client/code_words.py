@@ -13,9 +13,8 @@ def code_words(code: Mapping[str, Any]) -> str:
     'code 2c912c912c91, from commit ab12ab12 with uncommitted changes'
     """
     origin = f", from commit {code['commit'][:8]}" if code.get("commit") else ""
-    return f"code {code['digest'][:12]}{origin}" + " with uncommitted changes" * bool(
-        code.get("dirty")
-    )
+    changes = " with uncommitted changes" if code.get("dirty") else ""
+    return f"code {code['digest'][:12]}{origin}{changes}"
 
 
 def code_change_lines(changes: Mapping[str, Any]) -> Iterator[str]:

@@ -57,6 +57,7 @@ def test_ignore_files_apply_as_in_git(tmp_path):
     )
     packed = [name for name in names(tmp_path / "job") if "ignore" not in name]
     assert packed == ["lib/seed.csv", "model.pkl", "top.txt"]
+    assert select_files(tmp_path / "job").ignored == ["a.csv", "build/", "notes/", "old.pkl"]
 
 
 def test_secrets_and_links_out_of_the_folder_are_left_out_and_reported(tmp_path):
@@ -188,3 +189,11 @@ def test_a_notebook_must_not_overwrite_its_date(tmp_path, index, line, tags, is_
             pack(tmp_path, ["a.ipynb"], io.BytesIO())
     else:
         assert pack(tmp_path, ["a.ipynb"], io.BytesIO()).lock
+
+
+@pytest.mark.parametrize("command", ["My Report.ipynb", "./a.ipynb -p region EU"])
+def test_a_notebook_that_a_shell_would_get_is_refused(tmp_path, command):
+    write_files(tmp_path, {"a.ipynb": "{}", "My Report.ipynb": "{}"})
+    with pytest.raises(InvalidDocument, match="cannot run the notebook"):
+        pack(tmp_path, [command], io.BytesIO())
+    assert pack(tmp_path, ["jupyter execute a.ipynb"], io.BytesIO()).code
