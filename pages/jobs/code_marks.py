@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
+from itertools import groupby, islice, pairwise
+from operator import itemgetter
+from statistics import median
 from typing import Final
 
 from analytics.charts.parts import Figure
@@ -16,6 +18,10 @@ from pages.jobs.shown_job import ShownJob
 LABEL_SHARE: Final = 0.25
 """The share of a chart's width that a label takes. A mark that is closer to the next has none."""
 LABEL_HEIGHT_PX: Final = 20
+VALUES_MIN: Final = 4
+VALUES_MAX: Final = 10
+"""How many values on each side of a change of code are compared."""
+NOTABLE_CHANGE: Final = 0.1
 _GREY: Final = "#8A93A3"
 
 
@@ -33,6 +39,29 @@ def code_of_runs(console: Console, shown: ShownJob, recent: RecentRuns) -> dict[
                 if step["status"] != "reused" and "execution_id" in step:
                     codes[step["execution_id"]] = digest
     return codes
+
+
+def effect_of_code(values: Sequence[float], codes: Sequence[str]) -> str:
+    """Return Markdown that says how the latest change of code has moved a cost, or "".
+
+    Both arguments begin with the latest run. Values that overlap could differ by chance.
+
+    >>> effect_of_code([59, 60, 58, 59, 100, 99, 101, 100], ["2c91"] * 4 + ["77aa"] * 4)
+    ':green[-41% since code 2c91]'
+    >>> effect_of_code([59, 60, 58, 99, 100, 99, 101, 100], ["2c91"] * 4 + ["77aa"] * 4)
+    ''
+    """
+    by_code = groupby(zip(codes, values, strict=True), key=itemgetter(0))
+    sides = [[value for _, value in group][:VALUES_MAX] for _, group in islice(by_code, 2)]
+    if not (codes[0] and sides[1:]) or min(map(len, sides)) < VALUES_MIN:
+        return ""
+    after, before = sides
+    is_separate = max(after) < min(before) or min(after) > max(before)
+    change = median(after) / median(before) - 1 if median(before) else 0
+    if not is_separate or abs(change) < NOTABLE_CHANGE:
+        return ""
+    color = "green" if change < 0 else "orange"
+    return f":{color}[{change:+.0%} since {code_label(codes[0])}]"
 
 
 def mark_code_changes(figure: Figure, runs: Sequence[str], codes: Mapping[str, str]) -> None:

@@ -24,7 +24,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.time_range import TimeRange
 from engine.core.clock import from_datetime, rfc3339
 from engine.timing.periods import Covers, Dates
-from pages.jobs.code_marks import code_of_runs, mark_code_changes
+from pages.jobs.code_marks import code_of_runs, effect_of_code, mark_code_changes
 from pages.jobs.recent_runs import RUNS_READ, RecentRuns, run_order
 from pages.jobs.shown_job import ShownJob
 from pages.workflows.states import seconds_of
@@ -167,6 +167,10 @@ def _small_chart(
     step = f" &nbsp; :gray[{plain(series.step)}]" if series.step else ""
     st.markdown(f"**{plain(series.title)}**{step}")
     note = f" &nbsp;:gray[median {plain(usual)}]" if len(runs) > 1 else ""
+    if series.name in ("", MEMORY):  # other metrics can have trends of their own
+        digests = [codes.get(value["execution_id"], "") for value in series.values]
+        if effect := effect_of_code([value["value"] for value in series.values], digests):
+            note = f" &nbsp;{effect}"
     st.markdown(f"### {plain(latest)}{note}", anchors=False)
     if len(runs) == 1:  # there is no line to draw yet
         return
