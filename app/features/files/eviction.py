@@ -74,7 +74,7 @@ def _needed_by_open_work(node: NodeContext) -> dict[str, Instant]:
     since: dict[str, Instant] = {}
     for run in node.view.open_executions():
         job = node.view.sent_by(run)
-        if job and any(part.reads_upstream_files for part in job.spec.parts):
+        if job and job.spec.reads_upstream_files:
             start_us = run.full_context.fire_us - job.dates.longest_us
             namespaces = {name.partition("/")[0] for name in job.spec.depends_on}
             for namespace in namespaces | ({job.namespace} if job.spec.is_workflow else set()):

@@ -27,6 +27,7 @@ from engine.core.ids import Instant, JobId
 from engine.guard.caller import access_of
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.run_files import files_of
 from engine.history.readable import Readable, fetch_all, fetch_one
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.coverage import uses_date
@@ -41,6 +42,7 @@ from engine.model.runs.inputs import takes_values
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.model.runs.repair import Action, RepairItem
+from engine.model.runs.tables import table_format
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of, jobs_within
 from engine.state.view import View
@@ -477,8 +479,16 @@ class RepairPlanner:
                     needed.outcome is Outcome.SUCCEEDED and needed.key not in self._plan.items
                 )
                 has_run_since = last is not None and last.scheduled_us > needed.fire_us
-                if is_reused and has_run_since and upstream.id != job.id:
+                may_be_overwritten = is_reused and has_run_since and upstream.id != job.id
+                if may_be_overwritten and not self._reads_stored_table(job, needed):
                     yield upstream, needed
+
+    def _reads_stored_table(self, job: Job, upstream_work: WorkRecord) -> bool:
+        """Return whether a job gets a table among the files that upstream work has stored."""
+        if not (job.spec.reads_upstream_files and upstream_work.run):
+            return False
+        files = files_of(self._history, {"": upstream_work.run})
+        return any(table_format(found.path) for found in files)
 
     def _add_outputs(self, past: PastWork, selected: list[Candidate]) -> None:
         """Add their outputs to the records of the work that a planned run reads."""

@@ -176,11 +176,23 @@ def _make_room(environment: Environment, account: Account) -> None:
     with suppress(FileExistsError):
         home.mkdir(mode=0o700)
         hand_over(home, account)
+    recent = {_cache_name(time.time() - age_s) for age_s in (0, UNUSED_S)}
+    for cache in home.glob("cache-*"):
+        if cache.name not in recent:
+            remove_tree(cache)
     for marker in home.parent.glob("*.ready"):
         if time.time() - marker.stat().st_mtime > UNUSED_S:
             marker.unlink()
             unused = marker.with_suffix("")
             remove_tree(unused.with_suffix("") / unused.suffix.lstrip("."))
+
+
+def _cache_name(time_s: float) -> str:
+    """Return the folder of uv's cache, which changes each month because uv never empties it.
+
+    Environments do not need it, because their files are hard links or copies.
+    """
+    return f"cache-{int(time_s // UNUSED_S)}"
 
 
 async def _install(
@@ -193,7 +205,7 @@ async def _install(
         **{name: value for name, value in inherited.items() if not (is_sandbox and "@" in value)},
         "PATH": f"{PATH}:/usr/local/bin:{sys.base_prefix}/bin",
         **command.env,
-        "UV_CACHE_DIR": f"{home}/cache",
+        "UV_CACHE_DIR": f"{home}/{_cache_name(time.time())}",
         "UV_PYTHON_INSTALL_DIR": f"{home}/python",
         "UV_NO_PROGRESS": "1",
     }

@@ -406,6 +406,8 @@ class JobSpec(Value, frozen=True, kw_only=True):
     @property
     def reads_upstream_files(self) -> bool:
         """Whether a command gets the files of the work before it. Others are spared the copy."""
+        if self.is_workflow:
+            return self.code is not None or any(step.reads_upstream_files for step in self.parts)
         if self.target is None or self.target.protocol != COMMAND:
             return False
         options = self.target.options

@@ -115,9 +115,12 @@ def test_packages_are_locked_at_apply_and_installed_once(project, index):
     assert project.succeed("locked")["response"] == "1.0 again\n"
     assert len(index.downloads) == 1
 
+    [cache] = project.node.data_dir.glob("work/environments/default.*.host/cache-*")
+    old_cache = cache.rename(cache.with_name("cache-1"))
     project.write({"requirements.txt": "tiny>=2"})
     project.apply()
     assert project.succeed("locked")["response"].endswith("2.0 again\n")
+    assert not old_cache.exists()
     assert "package tiny: 1.0 -> 2.0" in project.ctl("job", "code", "locked", "--diff", 1).stdout
 
 
@@ -189,6 +192,8 @@ def test_a_dependent_gets_the_current_files_of_its_own_day(project, tmp_path):
         project.repair("report", "--date", day(3))["response"]
         == f"./extract/orders.csv:{day(3)} early\n"
     )
+    repeat = project.ctl("job", "run", "report", "--date", day(3), "--wait", "2m")
+    assert "later time" not in repeat.output  # its input cannot have been overwritten
     (tmp_path / "feed").write_text("corrected")
     project.repair("extract", "--date", day(3))
     assert (
