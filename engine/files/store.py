@@ -88,7 +88,7 @@ class ContentStore:
         if not content.is_valid:
             raise ValueError(f"{str(content)[:200]} does not identify any content")
         area, namespace, digest = content
-        return self._data_dir / area / "stored" / namespace / digest
+        return self._data_dir / f"{area}/stored/{namespace}/{digest}"
 
     def has(self, content: ContentId, size: int | None = None) -> bool:
         """Return whether content is here. After a power failure, a file can have another size."""

@@ -17,6 +17,8 @@ from tests.kit.cluster import HTTP
 from tests.kit.projects import Project, nodes_with_commands
 
 REPEATS = 7
+QUERY_ROUNDS = 21
+"""The two queries take turns, because the machine's speed varies from second to second."""
 DAYS = 365
 PRINT_TIME = "import time, six; print(time.time())"
 
@@ -133,8 +135,9 @@ def days(project, folder, rows):
         assert response.json()["data"]["row_count"] == DAYS, response.text
 
     plain = query(f"read_parquet('{folder}/plain/*/*.parquet', union_by_name = true)")
-    baseline = seconds(lambda: duckdb.connect().sql(plain).fetchall())
-    took = seconds(on_node)
+    actions = on_node, lambda: duckdb.connect().sql(plain).fetchall()
+    rounds = [[seconds(action, 1) for action in actions] for _ in range(QUERY_ROUNDS)]
+    took, baseline = map(median, zip(*rounds, strict=True))
     yield Row(
         f"a query over {DAYS} files of {rows:,} rows, against plain DuckDB",
         f"{took / baseline:.2f} times ({took:.2f} s)",
