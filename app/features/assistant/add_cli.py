@@ -21,8 +21,8 @@ from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning,
 from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.config.environment import timezone_variable
 from app.config.machine import machine_timezone
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.phrases import parse_schedule_phrase
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.core.clock import SystemClock
 
 

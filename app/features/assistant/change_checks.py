@@ -14,9 +14,9 @@ from typing import Final, NamedTuple
 
 from app.features.assistant.change_terms import DAYS, TIMES, Mention
 from app.features.assistant.cron_fields import Expressions
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.clauses import does_not_fit
-from app.features.assistant.schedule_grammar.terms import BusinessHours, Excluded, Weekdays
+from app.formats.schedule_grammar.clauses import does_not_fit
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.terms import BusinessHours, Excluded, Weekdays
 from engine.timing.fields import Fields, values_of
 from engine.timing.months import KINDS
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from app.features.assistant.schedule_grammar import terms
-from app.features.assistant.schedule_grammar.clauses import does_not_fit
+from app.formats.schedule_grammar import terms
+from app.formats.schedule_grammar.clauses import does_not_fit
 
 TIMES: Final = frozenset(terms.CLOCK_UNITS)
 DAYS: Final = frozenset({"day", "weekday"})

@@ -9,17 +9,17 @@ from msgspec import structs
 
 from app.features.assistant.closed_days import business_day_rule
 from app.features.assistant.job_options import JobOptions, extract_job_options
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
 from app.features.assistant.schedule_changes import change_schedule
-from app.features.assistant.schedule_grammar.scanner import scan
-from app.features.assistant.schedule_grammar.tasks import TARGET
-from app.features.assistant.schedule_grammar.terms import And, Comma, EndDate, StartDate, Word
 from app.features.assistant.sentences import (
     Draft,
     timing_of,
     with_calendar_rules,
     with_checked_choices,
 )
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from app.formats.schedule_grammar.scanner import scan
+from app.formats.schedule_grammar.tasks import TARGET
+from app.formats.schedule_grammar.terms import And, Comma, EndDate, StartDate, Word
 from app.writes.job_refs import similar_jobs
 from engine.core import limits
 from engine.core.clock import DAY_US

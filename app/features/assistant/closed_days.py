@@ -7,7 +7,7 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from app.features.assistant.cron_fields import split_schedule
-from app.features.assistant.parsing import UnclearPhrase
+from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of

@@ -18,7 +18,6 @@ from app.features.assistant.holidays import with_holiday_calendar
 from app.features.assistant.job_options import extract_job_options
 from app.features.assistant.model import ModelResponseError, ask_model
 from app.features.assistant.model_checks.schedules import job_disagreement, unchecked_parts
-from app.features.assistant.parsing import UnclearPhrase
 from app.features.assistant.prompts import (
     JOB_SCHEMA,
     JOB_TASK,
@@ -33,6 +32,7 @@ from app.features.assistant.sentences import Draft, draft_from_sentence, missing
 from app.features.assistant.settings import AssistantSettings
 from app.features.jobs.job_plans import FIRES, plan_of
 from app.features.jobs.schemas import Preview
+from app.formats.schedule_grammar.parsing import UnclearPhrase
 from app.node.services import Services
 from engine.core import limits
 from engine.core.clock import rfc3339

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from app.features.assistant.normalization import NUMBERS
-from app.features.assistant.schedule_grammar.tasks import TARGET
+from app.formats.schedule_grammar.normalization import NUMBERS
+from app.formats.schedule_grammar.tasks import TARGET
 from engine.model.jobs.job import Document
 
 _WORD_COUNTS: Final = {"once": 1, "twice": 2, "thrice": 3, "a": 1, "an": 1}

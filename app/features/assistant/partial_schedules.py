@@ -6,12 +6,12 @@ import re
 from contextlib import suppress
 from typing import Final
 
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
-from app.features.assistant.phrases import parse_schedule_phrase
-from app.features.assistant.schedule_grammar.scanner import scan
-from app.features.assistant.schedule_grammar.tasks import TARGET
-from app.features.assistant.schedule_grammar.terms import And, Comma, Not, Or, Word
 from app.features.assistant.schemas import PartialSchedule
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from app.formats.schedule_grammar.phrases import parse_schedule_phrase
+from app.formats.schedule_grammar.scanner import scan
+from app.formats.schedule_grammar.tasks import TARGET
+from app.formats.schedule_grammar.terms import And, Comma, Not, Or, Word
 from engine.core.ids import Instant
 
 _CLAUSE_END: Final = re.compile(r"[,;?!]|\.(?:\s|$)")

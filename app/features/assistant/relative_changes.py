@@ -6,12 +6,12 @@ import re
 from typing import Final
 
 from app.features.assistant.cron_fields import Expression, Expressions, split_schedule
-from app.features.assistant.parsing import UnclearPhrase, UnknownWords
-from app.features.assistant.schedule_grammar.clocks import DAY_MINUTES
-from app.features.assistant.schedule_grammar.days import Days
-from app.features.assistant.schedule_grammar.expressions import cron_expressions
-from app.features.assistant.schedule_grammar.spelling import standard_spelling
-from app.features.assistant.schedule_grammar.times_of_day import TimesOfDay
+from app.formats.schedule_grammar.clocks import DAY_MINUTES
+from app.formats.schedule_grammar.days import Days
+from app.formats.schedule_grammar.expressions import cron_expressions
+from app.formats.schedule_grammar.parsing import UnclearPhrase, UnknownWords
+from app.formats.schedule_grammar.spelling import standard_spelling
+from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.timing.dialects import Dialect
 from engine.timing.fields import Fields, values_of
 

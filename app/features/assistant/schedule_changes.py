@@ -28,7 +28,6 @@ from app.features.assistant.cron_fields import (
     join_schedule,
     split_schedule,
 )
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
 from app.features.assistant.relative_changes import (
     ADDITION,
     ADDITION_HINT,
@@ -38,16 +37,23 @@ from app.features.assistant.relative_changes import (
     shift_minutes,
     with_hint,
 )
-from app.features.assistant.schedule_grammar.builder import build_schedule
-from app.features.assistant.schedule_grammar.clarifications import apply_clarifications
-from app.features.assistant.schedule_grammar.clauses import Clause
-from app.features.assistant.schedule_grammar.days import Days
-from app.features.assistant.schedule_grammar.expressions import cron_expressions
-from app.features.assistant.schedule_grammar.negation import apply_negations
-from app.features.assistant.schedule_grammar.one_time import is_one_time
-from app.features.assistant.schedule_grammar.scanner import scan
-from app.features.assistant.schedule_grammar.tasks import separate_task, unknown_words
-from app.features.assistant.schedule_grammar.terms import (
+from app.features.assistant.schedule_shapes import (
+    date_limits,
+    has_minute_range,
+    has_window,
+    times_in_each_hour,
+)
+from app.formats.schedule_grammar.builder import build_schedule
+from app.formats.schedule_grammar.clarifications import apply_clarifications
+from app.formats.schedule_grammar.clauses import Clause
+from app.formats.schedule_grammar.days import Days
+from app.formats.schedule_grammar.expressions import cron_expressions
+from app.formats.schedule_grammar.negation import apply_negations
+from app.formats.schedule_grammar.one_time import is_one_time
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from app.formats.schedule_grammar.scanner import scan
+from app.formats.schedule_grammar.tasks import separate_task, unknown_words
+from app.formats.schedule_grammar.terms import (
     And,
     BusinessHours,
     Clock,
@@ -68,12 +74,6 @@ from app.features.assistant.schedule_grammar.terms import (
     Weekdays,
     WindowStart,
     Zone,
-)
-from app.features.assistant.schedule_shapes import (
-    date_limits,
-    has_minute_range,
-    has_window,
-    times_in_each_hour,
 )
 from engine.core.clock import DAY_US, SECOND_US
 from engine.core.errors import InvalidDocument

@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Final
 
 from app.features.assistant.cron_fields import Expressions
-from app.features.assistant.schedule_grammar.times_of_day import TimesOfDay
+from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.core.clock import HOUR_US, SECOND_US
 from engine.core.ids import Instant
 from engine.timing.fields import parse_fields, values_of

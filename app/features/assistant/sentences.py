@@ -9,11 +9,11 @@ from urllib.parse import urlsplit
 
 from app.features.assistant.closed_days import closed_day_rule
 from app.features.assistant.job_options import AlertRequest, JobOptions, extract_job_options
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
 from app.features.assistant.partial_schedules import partial_schedule
-from app.features.assistant.phrases import parse_schedule_phrase
-from app.features.assistant.schedule_grammar.tasks import TARGET, unknown_words
 from app.features.assistant.schemas import PartialSchedule
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from app.formats.schedule_grammar.phrases import parse_schedule_phrase
+from app.formats.schedule_grammar.tasks import TARGET, unknown_words
 from engine.core import limits
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document

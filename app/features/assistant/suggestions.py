@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from app.features.assistant.normalization import normalize_phrase
 from app.formats.definitions import read_yaml
+from app.formats.schedule_grammar.normalization import normalize_phrase
 
 FILE: Final = Path(__file__).parents[3] / "data" / "schedules" / "kinds.yaml"
 MINUTES_PER_DAY: Final = 1440

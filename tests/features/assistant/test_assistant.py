@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
-from app.features.assistant.phrases import parse_schedule_phrase
 from app.features.assistant.sentences import draft_from_sentence
 from app.features.assistant.suggestions import suggest_schedules
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.timing.parse import parse_schedule
 from tests.kit.sizes import sampled
 

@@ -9,8 +9,8 @@ from random import Random
 from typing import NamedTuple
 
 from app.features.assistant.changes import change_request, draft_change
-from app.features.assistant.parsing import UnclearPhrase
 from app.features.assistant.schedule_changes import change_schedule
+from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import Job, unsaved_job
 from engine.timing.parse import Timing

@@ -10,8 +10,8 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from app.features.assistant.change_checks import REPLACE_TIMES
-from app.features.assistant.parsing import UnclearPhrase
 from app.features.assistant.schedule_changes import change_schedule, check_replacement
+from app.formats.schedule_grammar.parsing import UnclearPhrase
 from engine.core.clock import DAY_US, from_datetime
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import parse_fields

@@ -8,8 +8,8 @@ from random import Random
 
 import pytest
 
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.phrases import parse_schedule_phrase
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.phrases import parse_schedule_phrase
 from engine.core.clock import SECOND_US
 from engine.timing.parse import parse_schedule
 from tests.features.assistant.test_assistant import NOW, fires

@@ -8,9 +8,9 @@ from contextlib import suppress
 from datetime import date, timedelta
 from typing import Final
 
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.day_rules import month_of, weekday_of
-from app.features.assistant.schedule_grammar.patterns import (
+from app.formats.schedule_grammar.day_rules import month_of, weekday_of
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.patterns import (
     DAY,
     MONTH,
     NUMBER,
@@ -19,7 +19,7 @@ from app.features.assistant.schedule_grammar.patterns import (
     TO,
     Rules,
 )
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.terms import (
     UNIT_SECONDS,
     DayPart,
     Delay,

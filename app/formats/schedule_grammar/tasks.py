@@ -13,9 +13,9 @@ from difflib import get_close_matches
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from app.features.assistant.parsing import UnknownWords
-from app.features.assistant.schedule_grammar import vocabulary
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar import vocabulary
+from app.formats.schedule_grammar.parsing import UnknownWords
+from app.formats.schedule_grammar.terms import (
     And,
     Comma,
     Interval,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from app.features.assistant.schedule_grammar.days import ALL_MONTHS, Days
-from app.features.assistant.schedule_grammar.times_of_day import TimesOfDay
+from app.formats.schedule_grammar.days import ALL_MONTHS, Days
+from app.formats.schedule_grammar.times_of_day import TimesOfDay
 from engine.core.ranges import consecutive_groups
 
 

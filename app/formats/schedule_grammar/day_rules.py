@@ -6,8 +6,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from app.features.assistant.parsing import DAYS, UnclearPhrase
-from app.features.assistant.schedule_grammar.patterns import (
+from app.formats.schedule_grammar.parsing import DAYS, UnclearPhrase
+from app.formats.schedule_grammar.patterns import (
     AND,
     DAY,
     MONTH,
@@ -20,7 +20,7 @@ from app.features.assistant.schedule_grammar.patterns import (
     listed_values,
     number_in,
 )
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.terms import (
     DayPart,
     Interval,
     MonthDays,

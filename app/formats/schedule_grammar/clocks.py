@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.clauses import does_not_fit
-from app.features.assistant.schedule_grammar.terms import Clock, DayPart
+from app.formats.schedule_grammar.clauses import does_not_fit
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.terms import Clock, DayPart
 
 DAY_MINUTES: Final = 1_440
 NIGHT_END_HOUR: Final = 6

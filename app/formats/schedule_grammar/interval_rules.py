@@ -6,9 +6,9 @@ import re
 from fractions import Fraction
 from typing import Final
 
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.patterns import DAY, ORDINAL, Rules, number_in
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.patterns import DAY, ORDINAL, Rules, number_in
+from app.formats.schedule_grammar.terms import (
     CLOCK_UNITS,
     UNIT_SECONDS,
     And,

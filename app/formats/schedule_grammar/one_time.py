@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from datetime import UTC, date, datetime, time, timedelta
 
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.clauses import Clause
-from app.features.assistant.schedule_grammar.clocks import NIGHT_END_HOUR, minute_of_day
-from app.features.assistant.schedule_grammar.dates import resolve_upcoming_date
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.clauses import Clause
+from app.formats.schedule_grammar.clocks import NIGHT_END_HOUR, minute_of_day
+from app.formats.schedule_grammar.dates import resolve_upcoming_date
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.terms import (
     UNIT_SECONDS,
     Comma,
     DayPart,

@@ -6,10 +6,10 @@ import re
 from functools import cache
 from typing import Final
 
-from app.features.assistant.normalization import normalize_phrase
-from app.features.assistant.parsing import UnclearPhrase
-from app.features.assistant.schedule_grammar.patterns import Rules
-from app.features.assistant.schedule_grammar.terms import Term, Zone
+from app.formats.schedule_grammar.normalization import normalize_phrase
+from app.formats.schedule_grammar.parsing import UnclearPhrase
+from app.formats.schedule_grammar.patterns import Rules
+from app.formats.schedule_grammar.terms import Term, Zone
 from engine.timing.zones import zone_names
 
 _ABBREVIATIONS: Final = {

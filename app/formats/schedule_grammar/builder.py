@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
-from app.features.assistant.schedule_grammar.clarifications import apply_clarifications
-from app.features.assistant.schedule_grammar.clauses import Clause
-from app.features.assistant.schedule_grammar.dates import resolve_date, resolve_upcoming_date
-from app.features.assistant.schedule_grammar.negation import apply_negations
-from app.features.assistant.schedule_grammar.one_time import is_one_time, one_time_schedule
-from app.features.assistant.schedule_grammar.patterns import TO
-from app.features.assistant.schedule_grammar.recurring import recurring_schedule
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.clarifications import apply_clarifications
+from app.formats.schedule_grammar.clauses import Clause
+from app.formats.schedule_grammar.dates import resolve_date, resolve_upcoming_date
+from app.formats.schedule_grammar.negation import apply_negations
+from app.formats.schedule_grammar.one_time import is_one_time, one_time_schedule
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from app.formats.schedule_grammar.patterns import TO
+from app.formats.schedule_grammar.recurring import recurring_schedule
+from app.formats.schedule_grammar.terms import (
     UNIT_SECONDS,
     Descriptor,
     EndDate,

@@ -10,11 +10,11 @@ from functools import partial
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
-from app.features.assistant.schedule_grammar.builder import build_schedule
-from app.features.assistant.schedule_grammar.clauses import Clause
-from app.features.assistant.schedule_grammar.scanner import scan
-from app.features.assistant.schedule_grammar.tasks import (
+from app.formats.schedule_grammar.builder import build_schedule
+from app.formats.schedule_grammar.clauses import Clause
+from app.formats.schedule_grammar.parsing import ParsedSchedule, UnclearPhrase
+from app.formats.schedule_grammar.scanner import scan
+from app.formats.schedule_grammar.tasks import (
     CONFIRMATION,
     TARGET,
     is_part_of_name,
@@ -22,7 +22,7 @@ from app.features.assistant.schedule_grammar.tasks import (
     require_clear_end,
     separate_task,
 )
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.terms import (
     And,
     BusinessHours,
     ClockValues,
@@ -38,7 +38,7 @@ from app.features.assistant.schedule_grammar.terms import (
     WindowStart,
     Word,
 )
-from app.features.assistant.schedule_grammar.vocabulary import ARTICLES
+from app.formats.schedule_grammar.vocabulary import ARTICLES
 from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument

@@ -6,9 +6,9 @@ from calendar import day_name
 from datetime import date
 from typing import Final, NamedTuple
 
-from app.features.assistant.parsing import DAYS, UnclearPhrase
-from app.features.assistant.schedule_grammar.clauses import Clause, does_not_fit
-from app.features.assistant.schedule_grammar.terms import (
+from app.formats.schedule_grammar.clauses import Clause, does_not_fit
+from app.formats.schedule_grammar.parsing import DAYS, UnclearPhrase
+from app.formats.schedule_grammar.terms import (
     Interval,
     MonthDays,
     Months,
