@@ -69,12 +69,16 @@ class LiveShim(NamedTuple):
 
 
 class SavedResult(NamedTuple):
-    """The end of a command whose shim has exited. `values` is None if they could not be saved."""
+    """The end of a command whose shim has exited. `values` is None if they could not be saved.
+
+    With `had_secrets`, its order has lost them, so nothing can be searched for them any more.
+    """
 
     path: Path
     exit: Exit
     unread: tuple[bytes, bytes]
     values: bytes | None
+    had_secrets: bool
 
 
 class FoundCommand(NamedTuple):
@@ -205,7 +209,8 @@ def _read_result(path: Path) -> FoundCommand | None:
         with contextlib.suppress(OSError):
             path.unlink()
         return None
-    result = SavedResult(path, ended, facts["unread"], facts["values"])
+    had_secrets = facts.get("had_secrets", True)  # the shims of earlier releases do not say
+    result = SavedResult(path, ended, facts["unread"], facts["values"], had_secrets)
     return FoundCommand(order, progress, facts["age_s"], math.inf, result)
 
 

@@ -233,7 +233,7 @@ class _Attempt:
             report = NO_REPORT.with_warnings(f"the values in {OUTPUT_VARIABLE} are lost: {reason}")
         else:
             report = with_output_file(NO_REPORT, saved.values, ())
-        knows_secrets = saved.values is not None
+        knows_secrets = not saved.had_secrets
         ran = await self._with_report(self._result(saved.exit), report, knows_secrets=knows_secrets)
         asyncio.get_running_loop().call_soon(saved.path.unlink, True)  # see `RunOrder`
         return ran

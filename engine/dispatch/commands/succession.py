@@ -109,7 +109,7 @@ class Succession:
         try:
             self._enter_folder()
             with open(partial, "wb") as file:
-                marshal.dump(facts | saved, file)
+                marshal.dump(facts | saved | {"had_secrets": self.has_secrets}, file)
             os.rename(partial, self._name + RESULT)
         except OSError:  # as on a full disk
             _remove(partial)

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -19,6 +20,8 @@ from engine.dispatch.commands.order import LeftToSuccessor
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.work_area import WorkArea
+from engine.dispatch.commands.workspace import Workspaces
 from engine.logs.store import LogStore
 from engine.logs.writer import LogWriter
 from tests.kit.cluster import ROOT
@@ -51,7 +54,9 @@ class Worker:
     def __init__(self, folder):
         self.folder, self.handover = folder, Handover(folder)
         settings = CommandSettings(modes=("host",), lock_file=lock_file_in(folder))
-        self.runner = CommandRunner(settings, handover=self.handover)
+        source = SimpleNamespace(save=lambda _, chunks: b"".join(chunks).hex())
+        workspaces = Workspaces(WorkArea(folder), source)
+        self.runner = CommandRunner(settings, handover=self.handover, workspaces=workspaces)
         self.logs = LogStore(folder / "logs", SystemClock())
 
     async def pause(self, task):
@@ -198,6 +203,20 @@ async def test_a_late_worker_gets_the_result_but_not_the_output_of_a_command_wit
     ran, log = await finish(folder)
     assert (ran.exit_status, log) == (0, f"before\n{GAP}")
     assert "CHRONOS_OUTPUT are lost" in ran.report.warnings[0]
+
+
+@pytest.mark.parametrize("fields", [WITH_SECRET, {}])
+async def test_a_late_worker_stores_only_files_that_cannot_have_a_secret(folder, fields):
+    await stop_worker(
+        folder, order_in(folder, after=f'echo {SECRET} > "$CHRONOS_FILES/a"', **fields)
+    )
+    (folder / "go").touch()
+    await until(lambda: [*folder.glob(f"{FOLDER}/*.result")])
+    if fields:  # its shim keeps the secret in memory for a while
+        os.kill(int((folder / "paused").read_text()), signal.SIGKILL)
+    await shim_has_exited(folder)
+    [file] = (await finish(folder))[0].report.files
+    assert bool(file.digest) != bool(fields)
 
 
 @pytest.mark.usefixtures("short_wait")
