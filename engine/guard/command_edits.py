@@ -92,6 +92,7 @@ def _guarded_values(spec: JobSpec) -> dict[str, Any]:
     if spec.target is not None:  # its address follows from the options, in each release's own way
         options = dict(spec.target.options)
         if spec.is_workflow:
+            options.pop("source", None)  # an editor's text, which is made to follow the rest
             steps = options["nodes"].items()
             options["nodes"] = {name: _without(step, _HARMLESS_STEP_FIELDS) for name, step in steps}
         values["target"] = spec.protocol, options

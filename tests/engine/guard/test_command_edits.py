@@ -72,6 +72,7 @@ def test_a_field_that_is_added_later_is_not_harmless() -> None:
 def test_the_limits_of_a_step_are_harmless() -> None:
     limits = {"timeout": "1m", "retry_policy": {"max_attempts": 2}, "description": "Dumps."}
     assert changed(workflow(), workflow(STEP | limits) | {"guarantee": "at_most_once"}) == ""
+    assert changed(workflow(source="schedule: 0 2"), workflow(source="schedule: 0 3")) == ""
 
 
 @pytest.mark.parametrize(
