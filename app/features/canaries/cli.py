@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
+from app.cli.apply import pack_code
 from app.cli.assignments import patch_of
-from app.cli.documents import reference
+from app.cli.documents import FileDocument, reference
 from app.cli.files import read_objects
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
+from app.client.api import ApiClient
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -101,8 +103,22 @@ def start(
     if after:
         request["after"] = after
     with connected(context) as client:
+        if isinstance(request["changes"].get("code"), str):
+            folder = (
+                file.parent if file and request["changes"]["code"] == new.get("code") else Path()
+            )
+            request["changes"]["code"] = _packed_code(client, ref, request["changes"], folder)
         job = client.jobs.start_canary(ref, request)
     show(job, output, [_canary_summary(job)])
+
+
+def _packed_code(client: ApiClient, ref: str, changes: Mapping[str, Any], folder: Path) -> Any:
+    """Upload the folder that a canary's changes name, with the lock for the job's commands."""
+    job = client.jobs.read(ref)
+    document = {name: job.get(name) for name in ("name", "namespace", "dispatch")}
+    document |= {"changes": changes, "code": changes["code"]}
+    pack_code(client, [FileDocument(document, ref, folder)], dry_run=False)
+    return document["code"]
 
 
 def _canary_summary(job: types.Job) -> str:
