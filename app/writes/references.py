@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from functools import partial
@@ -16,7 +17,7 @@ from app.writes.namesakes import (
 )
 from app.writes.policies import add_warning
 from engine.core.errors import Problem
-from engine.core.ids import Instant
+from engine.core.ids import Instant, qualified_ref
 from engine.guard.caller import access_of, actor_name_of
 from engine.guard.need import Need
 from engine.guard.roles import BUILT_IN
@@ -254,6 +255,7 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     ]
     left += (other for other in view.jobs() if other.spec.report and other.spec.report.job == name)
     _warn(job, left, actor, f"names {name}, and no longer covers this job")
+    _warn_about_readers_of_files(view, before, job, actor)
     outdated_names = _names_of(before) - _names_of(job)
     managed = (
         resource
@@ -267,6 +269,25 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))
     predicate = f"refers to {name} in an expression, and may no longer match its events; edit it"
     _warn(job, outdated, actor, predicate)
+
+
+def _warn_about_readers_of_files(view: View, before: Job, job: Job, actor: str) -> None:
+    """Warn about the dependents, reports and queries that find a job's files by its name."""
+    name = f"{before.namespace}/{before.name}"
+    if name == f"{job.namespace}/{job.name}":
+        return
+    dependents = (other for other in view.waited_for_by(job.id) if other.spec.reads_upstream_files)
+    _warn(job, dependents, actor, f"now finds its files in $CHRONOS_UPSTREAM/{job.name}")
+    readers = [
+        report
+        for report in view.resources("report")
+        for part in report.body.get("queries", ())
+        if "file" in part and qualified_ref(part["file"]["job"], report.namespace) == name
+    ]
+    names = "|".join(map(re.escape, (name, before.name)))
+    call = re.compile(rf"(?i:run_file)\s*\(\s*'({names})['.]")
+    readers += (query for query in view.resources("query") if call.search(query.body["sql"]))
+    _warn(job, readers, actor, f"reads the files of {name}; write the new name there")
 
 
 def _has_outdated_literal(listener: Resource, before: Job, job: Job) -> bool:

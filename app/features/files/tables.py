@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Final
 
 from msgspec import structs
@@ -68,18 +68,20 @@ def find_series(services: Services, ref: str, name: str) -> FileSeries:
     has_times = job.spec.covers in (None, Covers.PREVIOUS_HOUR)
     labelled = [(found, _labels(result, found, has_times=has_times)) for result, found in matches]
     files = _table_files(services.context, labelled)
+    first = min(result.date for result, _ in matches)
+    if job.spec.is_workflow and "/" in path:  # the step may have had another name
+        earlier = [result for result in results if result.date < first]
+        namesakes = files_named(services.history, earlier, path.partition("/")[2])
+        first = min((result.date for result, _ in namesakes), default=first)
+    missing = {each.date for each in results if each.date >= first}
+    missing -= {result.date for result, _ in matches}
     return FileSeries(
-        job=ref, name=name, files=files, notice=_gaps(job.name, name, results, matches)
+        job=ref, name=name, files=files, notice=_gaps(job.name, name, sorted(missing))
     )
 
 
-def _gaps(
-    ref: str, name: str, results: Sequence[Result], matches: Sequence[tuple[Result, RunFile]]
-) -> str:
-    """Return a sentence on the dates without rows since the first file, or "" if there are none."""
-    with_file = {result.date for result, _ in matches}
-    first = min(with_file)
-    dates = sorted({result.date for result in results if result.date > first} - with_file)
+def _gaps(ref: str, name: str, dates: Sequence[date]) -> str:
+    """Return a sentence on the dates without rows, or "" if there are none."""
     if not dates:
         return ""
     others = f" and {counted(len(dates) - 1, 'earlier date')}" if len(dates) > 1 else ""

@@ -101,6 +101,11 @@ def test_sql_reads_the_files_of_a_workflow_s_steps(project, node):
         assert rows == [[day(3), 3], [day(2), 2]]
     assert "both have both.csv" in sql(node, "FROM run_file('nightly', 'both.csv')")
 
+    project.apply(workflow("nightly", pull=steps["extract"]) | DAILY)
+    run_day(project, "nightly", 1, "id\n1\n")
+    body = {"sql": "FROM run_file('nightly', 'pull/orders.csv')"}
+    assert f"{day(2)} and 1 earlier" in node.request("POST", "/api/v1/sql", json=body)["notice"]
+
 
 def test_a_lost_column_is_an_anomaly_until_it_is_back(project, node):
     def anomalies():
