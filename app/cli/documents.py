@@ -1,7 +1,8 @@
-"""Reads documents from YAML or JSON files, reporting errors by file and line."""
+"""Reads documents from YAML, JSON or pipeline files, reporting errors by file and line."""
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
@@ -92,14 +93,14 @@ def _files(paths: Iterable[Path]) -> Iterator[Path]:
 
 
 def _visible_documents(folder: Path) -> Iterator[Path]:
-    """Yield the YAML and JSON files below a folder, skipping hidden files and folders."""
+    """Yield the YAML, JSON and pipeline files below a folder, except for hidden ones."""
     for entry in folder.iterdir():
         if entry.name.startswith("."):
             continue
         if entry.is_dir():
             if not entry.is_symlink():  # it could form a cycle
                 yield from _visible_documents(entry)
-        elif entry.suffix.lower() in SUFFIXES:
+        elif entry.suffix.lower() in SUFFIXES or (entry.suffix == ".py" and _has_pipeline(entry)):
             yield entry
 
 
@@ -119,6 +120,8 @@ def read_documents(
     from app.formats.workflow_text import attach_source_texts
 
     name, text = file_display_name(path), read_text(path)
+    if path.suffix == ".py":
+        return _pipelines(text, path)
     loaded = parse(text, name, warn=print_warning)
     documents: list[dict[str, Any]] = []
     problems: list[Problem] = []
@@ -134,6 +137,24 @@ def read_documents(
     InvalidDocument.raise_if_any(problems)
     attach_source_texts(text, documents)
     return documents
+
+
+def _pipelines(text: str, path: Path) -> list[dict[str, Any]]:
+    from app.formats.pipeline_documents import pipeline_documents  # slow to import
+
+    name = file_display_name(path)
+    if documents := pipeline_documents(text, Path(os.path.abspath(path)), name):
+        return documents
+    hint = 'import Pipeline from chronos_client, and write sales = Pipeline("sales") in it'
+    raise InvalidDocument([Problem(name, "has no pipeline at its top level", hint)])
+
+
+def _has_pipeline(path: Path) -> bool:
+    from app.formats.pipeline_source import find_pipelines, has_markers  # few folders have any
+
+    if not (path.is_file() and has_markers(path.read_bytes())):
+        return False
+    return bool(find_pipelines(read_text(path), file_display_name(path)))
 
 
 def read_jobs(path: Path, namespace: str | None = None) -> list[FileDocument]:

@@ -565,6 +565,10 @@ OTHER_TESTS = {
     "REPAIR_WORK": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "REPAIR_HISTORY": ("features/work/test_repairs.py", "test_too_much_work_is_refused"),
     "REDACTED_RUNS": ("features/audit/test_redaction_api.py", "test_too_many_runs_are_refused"),
+    "PIPELINE_SOURCE": (
+        "features/pipelines/test_compiler.py",
+        "test_a_file_beyond_the_limit_is_refused",
+    ),
     **dict.fromkeys(
         ("CODE_FILES", "CODE_SIZE"),
         ("property/test_code_archives.py", "test_an_archive_beyond_a_limit_is_refused"),

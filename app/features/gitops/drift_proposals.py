@@ -19,6 +19,7 @@ from app.features.gitops.messages import Checkout
 from app.features.gitops.plan import drifted, is_switched, live_resource, version_of
 from app.features.gitops.rewriting import rewrite_document
 from app.formats.document import parse
+from app.formats.pipeline_source import PIPELINE_SUFFIX
 from app.formats.text import decode
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import Defaults
@@ -184,6 +185,10 @@ def push_cluster_changes(
         files = git.files(head, asked.path, with_code=True).files
         affected = {path: blob for path, blob in files.items() if blob in blobs}
         for path, data in git.contents(affected):
+            if path.endswith(PIPELINE_SUFFIX):
+                own = (digest for digest in wanted if digest.startswith(f"{affected[path]}."))
+                refused |= dict.fromkeys(own, f"{path} is a Python file; edit it by hand")
+                continue
             text = before = decode(data, path)
             documents = flatten(parse(text, path, allow_ambiguous=True))
             for number, document in enumerate(documents):

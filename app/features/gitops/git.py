@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from app.features.gitops.messages import Checkout
+from app.formats.pipeline_source import MARKERS, PIPELINE_SUFFIX
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
@@ -328,7 +329,10 @@ class Git:
             InvalidDocument: there are none below the path, or they are too many or too large.
         """
         listing = Listing({}, [], {}, {})
-        for entry in self.entries(tree, *([f"{path}/"] if path else [])):
+        entries = [*self.entries(tree, *([f"{path}/"] if path else []))]
+        has_python = any(entry.path.endswith(PIPELINE_SUFFIX) for entry in entries)
+        pipelines = self._pipeline_files(tree) if has_python else set()
+        for entry in entries:
             name = entry.path
             if any(part.startswith(".") for part in name.split("/")):
                 continue
@@ -339,7 +343,7 @@ class Git:
                 listing.links.append(printable)
             elif entry.is_link:
                 listing.ignored[printable] = "symbolic links are not followed"
-            elif name.endswith(DOCUMENT_SUFFIXES):
+            elif name.endswith(DOCUMENT_SUFFIXES) or name in pipelines:
                 listing.files[name], listing.sizes[name] = entry.hash, entry.size
             elif name.lower().endswith(DOCUMENT_SUFFIXES):
                 listing.ignored[printable] = "its extension is not in lower case"
@@ -347,6 +351,13 @@ class Git:
             raise _repository_error(f"has no documents below {path}", "specify another path")
         listing.check_limits(listing.files, with_code=with_code)
         return listing
+
+    def _pipeline_files(self, tree: str) -> set[str]:
+        """Return the Python files that may have a pipeline. The others are not read."""
+        words = [option for marker in MARKERS for option in ("-e", marker)]
+        arguments = ("grep", "-l", "-z", "-F", "--all-match", *words, tree)
+        listed = self._run(*arguments, "--", f"*{PIPELINE_SUFFIX}", fine=(0, 1))
+        return {os.fsdecode(line.partition(b":")[2]) for line in listed.split(b"\0")}
 
     def contents(self, files: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
         """Yield the path and content of each file, given the files' Git hashes by path."""

@@ -20,6 +20,8 @@ from app.features.gitops.documents import (
 from app.features.gitops.git import Git, open_repository
 from app.features.gitops.messages import Checkout, RepositoryEntry
 from app.formats.document import AmbiguousValuesError, parse
+from app.formats.pipeline_documents import pipeline_documents
+from app.formats.pipeline_source import PIPELINE_SUFFIX
 from app.formats.text import decode
 from engine.core.errors import InvalidDocument, Problem
 
@@ -66,14 +68,18 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
             return []
 
     # The jobs with code come first, because their folders may have files of other programs.
-    with_code = [path for path, data in contents.items() if may_name_code(data)]
+    with_code = [
+        path
+        for path, data in contents.items()
+        if path.endswith(PIPELINE_SUFFIX) or may_name_code(data)
+    ]
     listing.check_limits(with_code)
     parsed = {path: entries_of(path) for path in with_code}
     folders = attach_code_folders(git, tree, chain.from_iterable(parsed.values()))
     foreign = {
         path
         for path, data in contents.items()
-        if is_within(path, folders) and not may_have_documents(data)
+        if path not in parsed and is_within(path, folders) and not may_have_documents(data)
     }
     listing.check_limits(files.keys() - foreign)
     for path in listing.links:
@@ -115,6 +121,8 @@ def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEnt
 
 def _parse(text: str, path: str) -> tuple[list[Any], list[Problem]]:
     """Return a file's documents and warnings. Other programs' files may have ambiguous values."""
+    if path.endswith(PIPELINE_SUFFIX):
+        return pipeline_documents(text, Path(path), path), []
     warnings: list[Problem] = []
     try:
         documents = flatten(parse(text, path, warn=warnings.append))

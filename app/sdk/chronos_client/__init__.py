@@ -1,4 +1,4 @@
-"""The Chronos SDK: a typed client for the REST API, and jobs defined in a service's code."""
+"""The Chronos SDK: pipelines, a typed client for the REST API, and jobs in a service's code."""
 
 from typing import TYPE_CHECKING
 
@@ -20,6 +20,7 @@ from .errors import (
 
 if TYPE_CHECKING:
     from .client import AsyncClient, Client
+    from .pipeline import Period, Pipeline
     from .run import Run, current_run
     from .service import Service
 else:
@@ -27,6 +28,7 @@ else:
     def __getattr__(name: str) -> object:
         """Import a public name on first use, so that programs that need little start faster."""
         modules = {"Run": "run", "current_run": "run", "Service": "service"}
+        modules |= {"Period": "pipeline", "Pipeline": "pipeline"}
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         from importlib import import_module
@@ -45,6 +47,8 @@ __all__ = [
     "Invalid",
     "NoLeader",
     "NotFound",
+    "Period",
+    "Pipeline",
     "PolicyViolation",
     "Run",
     "Service",

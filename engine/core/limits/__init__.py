@@ -113,6 +113,9 @@ CODE_SIZE: Final = _document(
     256 * MIB, BYTES, "a job's code", hint="list data and build products in .chronosignore"
 )
 CODE_FILES: Final = _document(20_000, "files", "a job's code", hint=CODE_SIZE.hint)
+PIPELINE_SOURCE: Final = _document(
+    MIB, BYTES, "a pipeline's Python file", hint="move its logic to other modules"
+)
 TEMPLATE_TEXT: Final = _document(32 * KIB, BYTES, "a template", code="TOO_LARGE")
 EXPRESSION_LENGTH: Final = _document(
     10_000, CHARACTERS, "an expression", hint="split it over several steps or triggers"

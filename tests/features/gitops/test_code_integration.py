@@ -97,6 +97,24 @@ def test_a_synced_script_runs_with_its_packages_and_apply_changes_nothing(tmp_pa
         assert "unchanged" in project.ctl("apply", "-f", forge.tree / "jobs").output
 
 
+async def test_a_pipeline_is_synced_without_being_run(tmp_path):
+    source = (
+        f"from chronos_client import Pipeline\nopen({str(tmp_path / 'ran')!r}, 'w')\n"
+        "p = Pipeline('a', schedule='every day at 2:00')\n@p.step\ndef first(): ...\n"
+    )
+    async with synced_repository(tmp_path, path="jobs") as (forge, node):
+        forge.commit({"jobs/a.py": source, "jobs/old.py": "print 'x'"})
+        assert (await node.look())["error"] == ""
+        assert (stored(node, "a").spec.schedule, stored(node, "a").enabled) == ("0 2 * * *", True)
+        forge.commit({"jobs/a.py": source + "@p.step\ndef second(frist): ..."})
+        assert "jobs/a.py, line 7" in (await node.now())["error"]
+        forge.commit({"jobs/a.py": source + "@p.step\ndef second(first): ..."})
+        assert (await node.now())["error"] == ""
+        assert [*stored(node, "a").spec.steps] == ["first", "second"]
+        assert {"a.py", "old.py"} <= (await files(node, "a")).keys()
+    assert not (tmp_path / "ran").exists()
+
+
 async def test_only_a_change_of_the_packed_files_makes_a_version(tmp_path, monkeypatch):
     async with synced_repository(tmp_path, path="jobs") as (forge, node):
         forge.commit({"lib/main.sh": "echo 1", "lib/a.csv": "", "lib/b.log": "", "lib/.env": "A=1"})
