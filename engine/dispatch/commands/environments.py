@@ -155,6 +155,7 @@ class Environments:
         if self._sdk:
             ignore = shutil.ignore_patterns("__pycache__")
             shutil.copytree(self._sdk, new / "python" / self._sdk.name, ignore=ignore)
+            shutil.copyfile(self._sdk / "startup_hook.py", new / "python" / "sitecustomize.py")
         for path in (new, *new.rglob("*")):
             path.chmod(0o755)
         new.rename(folder)

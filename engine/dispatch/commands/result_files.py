@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import html
-import json
 import os
 import stat
-from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import Final, TypeAlias
-from urllib.parse import quote
+
+import msgspec
 
 from engine.core import limits
+from engine.dispatch.secrets.file_search import FileSearch
 from engine.dispatch.secrets.redactor import redact
-from engine.dispatch.secrets.secret_matcher import SECRET_MIN, WRAPPED_MIN, passwords_in
 from engine.files.names import name_problem, printable
 from engine.files.store import chunks_of
 from engine.model.runs.report import StoredFile
+from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack
+from engine.model.validation.texts import map_texts
 
 SaveContent: TypeAlias = Callable[[Iterable[bytes]], str]
 """Stores content and returns its hash, or raises `OSError`."""
@@ -41,7 +41,7 @@ class _Collector:
     def __init__(self, folder: Path, secrets: Sequence[str], save: SaveContent):
         self._folder = folder
         self._secrets = tuple(secrets)
-        self._forms = _encoded_forms(secrets)
+        self._search = FileSearch(secrets)
         self._save = save
         self._owner = folder.lstat().st_uid
         self._bytes_left = limits.RUN_FILES_SIZE.maximum
@@ -69,8 +69,11 @@ class _Collector:
             _check_entry(path, shown, status)
             with open(os.open(name, _READ_FLAGS, dir_fd=folder), "rb") as file:
                 self._check(os.fstat(file.fileno()))
-                digest = self._save(self._checked(chunks_of(file)))
-                size = file.tell()
+                if path == STACK_FILE:
+                    content = _redacted_stack(file.read(STACK_BYTES_MAX), self._secrets)
+                    digest, size = self._save(self._checked([content])), len(content)
+                else:
+                    digest, size = self._save(self._checked(chunks_of(file))), file.tell()
         except _Withheld as reason:
             return StoredFile(name=shown, size_bytes=size, problem=str(reason))
         except OSError as error:
@@ -88,16 +91,26 @@ class _Collector:
             raise _Withheld(f"it {limits.RUN_FILES_SIZE.reason}")
 
     def _checked(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
-        overlap, tail, size = max(map(len, self._forms), default=0), b"", 0
+        overlap, tail, size = self._search.overlap, b"", 0
         for chunk in chunks:
             if (size := size + len(chunk)) > self._bytes_left:
                 raise _Withheld(f"it {limits.RUN_FILES_SIZE.reason}")
-            if self._forms:
+            if overlap:  # the run has secrets
                 searched = tail + chunk
-                if any(form in searched for form in self._forms):
+                if self._search.is_in(searched):
                     raise _Withheld(HAS_SECRET)
                 tail = searched[-overlap:]
             yield chunk
+
+
+def _redacted_stack(content: bytes, secrets: Sequence[str]) -> bytes:
+    """Return a recorded stack without secrets. Unlike a user's file, it may be changed."""
+    try:
+        stack = msgspec.json.decode(content, type=Stack)
+    except msgspec.DecodeError:
+        raise _Withheld("it is not a complete stack") from None
+    document = msgspec.json.decode(msgspec.json.encode(stack))
+    return msgspec.json.encode(map_texts(document, lambda _, text: redact(text, secrets), ""))
 
 
 def _check_entry(path: str, shown: str, status: os.stat_result) -> None:
@@ -116,22 +129,3 @@ def _can_enter(name: str, parent: int) -> bool:
     except OSError:
         return False
     return True
-
-
-def _encoded_forms(secrets: Iterable[str]) -> set[bytes]:
-    """Return the bytes as which secrets appear in text, JSON, HTML, URLs and Base64.
-
-    Logs are searched more thoroughly, but at a speed that is too low for large files.
-    """
-    texts = {text.strip() for secret in secrets for text in (secret, *passwords_in(secret))}
-    forms = set[bytes]()
-    for text in (text for text in texts if len(text) >= SECRET_MIN):
-        data = text.encode(errors="replace")
-        escaped = json.dumps(text)[1:-1], html.escape(text), quote(data, safe="")
-        forms |= {data, text.encode("utf-16-le", "replace")}
-        forms |= {form.encode(errors="replace") for form in escaped}
-        if len(data) >= WRAPPED_MIN:
-            for start in range(3):  # the secret can begin at any byte of a group of three
-                rest = data[start:]
-                forms.add(b64encode(rest[: len(rest) - len(rest) % 3]))
-    return forms

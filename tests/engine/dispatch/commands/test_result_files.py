@@ -2,8 +2,13 @@
 
 import base64
 import hashlib
+import html
 import json
 import os
+import pprint
+import textwrap
+from urllib.parse import quote, quote_plus
+from xml.sax.saxutils import escape
 
 import pytest
 
@@ -43,6 +48,31 @@ def test_a_file_with_a_secret_is_withheld(tmp_path, content):
     write_files(tmp_path, {"leak": content, "fine": "long-secret"})
     found = problems(tmp_path, SECRET, "postgres://etl:hunter22@db/shop")
     assert found == {"fine": "", "leak": HAS_SECRET}
+
+
+KEY = (
+    "-----BEGIN KEY-----\n" + "".join(f"{letter * 64}\n" for letter in "abc") + "-----END KEY-----"
+)
+
+
+@pytest.mark.parametrize("secret", [SECRET, "wJalr/K7MD+bPx Rfi", "pä\\ss'wörd&1", "+/+/", KEY])
+@pytest.mark.parametrize(
+    "escaped",
+    [
+        quote,
+        quote_plus,
+        ascii,
+        html.escape,
+        lambda text: escape(text, {'"': "&quot;", "'": "&apos;"}),
+        lambda text: json.dumps(text, ensure_ascii=False).replace("/", "\\/"),
+        lambda text: text.replace('"', '""'),
+        lambda text: textwrap.indent(text, "    "),
+        lambda text: pprint.pformat({"key": text}),
+    ],
+)
+def test_an_escaped_secret_is_found(tmp_path, secret, escaped):
+    write_files(tmp_path, {"leak": f"a {escaped(secret)} z", "fine": "long secret with signs"})
+    assert problems(tmp_path, secret) == {"fine": "", "leak": HAS_SECRET}
 
 
 def test_only_regular_files_with_plain_names_are_stored(tmp_path):
