@@ -21,6 +21,7 @@ from pages.executions.run_actions import run_actions
 from pages.executions.run_details import run_details
 from pages.executions.run_log import reported_values, run_log
 from pages.executions.run_outcome import describe_run, run_outcome
+from pages.executions.run_stack import read_stack, run_stack
 from pages.executions.run_table import OPEN
 from pages.executions.shown_run import ShownRun, read_shown_run
 from pages.files.file_card import ResultFile
@@ -75,9 +76,13 @@ def _views(
     steps, results = shown.steps, {}
     if files := _read_files(console, shown.execution):
         results["Results"] = partial(show_results, console, files, key="run_results")
+    command_run, stack = steps.step_run if steps else shown.execution, {}
+    if command_run and (exceptions := read_stack(console, command_run)):
+        stack["Stack"] = partial(run_stack, command_run, exceptions)
     if steps is None:
         return {
             "Log": partial(run_log, console, shown.execution),
+            **stack,
             **results,
             "Details": partial(run_details, console, shown.execution, work),
         }
@@ -97,6 +102,7 @@ def _views(
 
     return {
         "Log": partial(beside_steps, partial(run_log, console)),
+        **stack,
         **results,
         "Details": details,
         "Graph": partial(run_graph, console, steps),

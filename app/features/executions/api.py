@@ -293,7 +293,10 @@ async def _step_of(services: Services, execution: ExecutionDetail) -> StepOf | N
     part = (open_one.part if open_one else None) or await run_in_threadpool(
         run_of, services.history, execution["id"]
     )
-    return {"run_id": part.run, "step": part.node} if part else None
+    if part is None:
+        return None
+    step_of: StepOf = {"run_id": part.run, "step": part.node}
+    return step_of | {"index": part.item} if part.item >= 0 else step_of
 
 
 def request_differences(

@@ -138,6 +138,8 @@ class StepOf(ResponseModel):
 
     run_id: str
     step: str
+    index: NotRequired[int]
+    """The position of the run's entry, if the step fans out."""
 
 
 class Progress(ResponseModel):

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, cast
 
+import msgspec
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, services_of
+from app.api.deps import confirm_read, node_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import ApiRouter
@@ -19,6 +20,7 @@ from app.features.files.tables import content_of, preview_table
 from app.features.files.transfers import DOWNLOAD, download, require
 from app.node.services import Services
 from engine.history.queries.run_files import RunFile, files_of, step_runs
+from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack, is_hidden
 from engine.model.runs.tables import TableProfile
 from engine.model.validation.reader import one_of
 
@@ -81,10 +83,55 @@ async def _named_file(request: Request, execution_id: str, name: str) -> RunFile
 
 
 @router.get("/{execution_id}/files", responses=errors(400, 404))
-async def list_run_files(request: Request, execution_id: str) -> Reply[schemas.RunFiles]:
+async def list_run_files(
+    request: Request,
+    execution_id: str,
+    hidden: Annotated[
+        bool, Query(description="Include the files in `.chronos`, which are meant for Chronos.")
+    ] = False,
+) -> Reply[schemas.RunFiles]:
     """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's steps."""
     files = await files_of_run(services_of(request), execution_id)
-    return answer({"files": [*map(file_document, files)]})
+    listed = (found for found in files if hidden or not is_hidden(found.file.name))
+    return answer({"files": [*map(file_document, listed)]})
+
+
+@router.get("/{execution_id}/files/stack", responses=errors(400, 404, 503))
+async def read_run_stack(request: Request, execution_id: str) -> Reply[schemas.Stack]:
+    """Return the frames and variables with which a run's Python code failed."""
+    files = await files_of_run(services_of(request), execution_id)
+    if all(found.path != STACK_FILE for found in files):
+        return answer({"exceptions": []})
+    found = await _named_file(request, execution_id, STACK_FILE)
+    path = node_of(request).dispatch.contents.path(content_of(found))
+    try:
+        with path.open("rb") as file:
+            content = await run_in_threadpool(file.read, STACK_BYTES_MAX)
+        stack = msgspec.json.decode(content, type=Stack)
+    except msgspec.DecodeError:  # only a worker that is not Chronos's own could have sent it
+        raise Refusal("NOT_FOUND", "the run's stack is damaged") from None
+    return answer(cast("schemas.Stack", msgspec.to_builtins(stack)))
+
+
+@router.get("/{execution_id}/files/upstream", responses=errors(400, 404))
+async def list_upstream_files(request: Request, execution_id: str) -> Reply[schemas.UpstreamFiles]:
+    """List the files that a repeat of a run would get in `CHRONOS_UPSTREAM`."""
+    from app.features.files.upstream import upstream_of_past_run  # imports the planning of repairs
+
+    services = services_of(request)
+    await find_execution(services, execution_id)
+    await catch_up(services)
+    files = await run_in_threadpool(upstream_of_past_run, services, execution_id)
+    listed: list[schemas.UpstreamFile] = [
+        {
+            "path": found.path,
+            "execution_id": found.execution_id,
+            "name": found.file.name,
+            "problem": found.file.problem or None,
+        }
+        for found in files
+    ]
+    return answer({"files": listed})
 
 
 @router.get(

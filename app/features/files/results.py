@@ -44,7 +44,7 @@ def current_results(
     everything = {job.id: (0, FOREVER_US)}
     works = read_work(history, everything, whole=everything, with_steps=True, most=most)
     works = [work for work in works if not work.is_range]
-    successes = _latest_successes(history, job, works)
+    successes = latest_successes(history, job, works)
     results = []
     for same_period in _by_period(job, works):
         succeeded = [successes[work.key] for work in same_period if work.key in successes]
@@ -56,7 +56,7 @@ def current_results(
     return sorted(results, key=lambda result: result.start_us, reverse=True)
 
 
-def _latest_successes(
+def latest_successes(
     history: Readable, job: Job, works: Sequence[WorkRecord]
 ) -> dict[str, WorkRecord]:
     """Return, by key, the work that has had a successful run, with that run.

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
+
+from pydantic import Field
 
 from app.api.envelope import ResponseModel
 
@@ -85,6 +87,24 @@ class RunFiles(ResponseModel):
     files: list[RunFile]
 
 
+class UpstreamFile(ResponseModel):
+    """A file of earlier work, with its `path` in `CHRONOS_UPSTREAM`."""
+
+    path: str
+    execution_id: str
+    """The run that wrote it."""
+    name: str
+    """Its name among the files of that run."""
+    problem: str | None
+    """Why the file was withheld."""
+
+
+class UpstreamFiles(ResponseModel):
+    """The files of a run's earlier steps and dependencies, as far as the caller may read them."""
+
+    files: list[UpstreamFile]
+
+
 class CodeFile(ResponseModel):
     """A file of a job's code."""
 
@@ -131,3 +151,51 @@ class CodeChanges(ResponseModel):
     to_version: int
     files: list[FileChange]
     packages: list[PackageChange]
+
+
+class StackTable(ResponseModel):
+    """The size of a table in a variable, and its first columns and rows."""
+
+    row_count: int
+    column_count: int
+    columns: list[PreviewColumn]
+    rows: list[list[str]]
+
+
+class StackVariable(ResponseModel):
+    """A variable of a frame. Secrets are redacted."""
+
+    name: str
+    type: str
+    summary: str
+    """The value or its first entries. It is empty for a table."""
+    table: NotRequired[StackTable]
+
+
+class StackFrame(ResponseModel):
+    """A call in the job's own code."""
+
+    file: str
+    line: int
+    function: str
+    first_line: int
+    """The number of the first line of `source`."""
+    source: list[str]
+    variables: list[StackVariable]
+    calls: list[str]
+    """The package of each library frame between this frame and the next."""
+
+
+class StackException(ResponseModel):
+    """An exception with its frames, outermost first."""
+
+    type: str
+    message: NotRequired[Annotated[str, Field(default="")]]
+    frames: list[StackFrame]
+
+
+class Stack(ResponseModel):
+    """What a run has recorded of an uncaught Python exception."""
+
+    exceptions: list[StackException]
+    """That exception, followed by those that led to it. It is empty if none was recorded."""

@@ -6,82 +6,158 @@ They are looked up for each attempt, so a repeat never works on files that have 
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import Final
+from typing import Final, NamedTuple
 
+from app.api.problems import Refusal
+from app.features.files.results import latest_successes
 from app.features.work.past_work import PastWork
+from app.node.services import Services
 from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.commands.order import UpstreamFile
-from engine.history.queries.run_files import files_of, step_runs
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.run_files import RunFile, files_of, step_runs
 from engine.history.queries.work import read_work
+from engine.history.queries.workflow_steps import run_of
 from engine.history.readable import Readable
 from engine.model.jobs.coverage import needed_times
 from engine.model.jobs.job import Job
 from engine.model.jobs.requirements import required_work, work_in_period
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Execution
+from engine.model.runs.report import StoredFile
 from engine.model.runs.work import WorkRecord
 from engine.model.workflows.workflow import graph_of
 from engine.state.view import View
 
 SEARCHED_WORK: Final = 100
 """How far back a run by hand looks for a success of an upstream job."""
+_NO_RESULT: Final = "no run of it has succeeded for this period, or it was only marked as done"
+_MOVED: Final = "it was written before its job moved from another namespace"
+_OTHER_NAMESPACE: Final = "it ran in another namespace; make its job a dependency to get its files"
+
+
+class _Run(NamedTuple):
+    """The run of a job or workflow, and the run that it repeats."""
+
+    job: Job
+    id: ExecutionId
+    replay_of: ExecutionId
+    context: RunContext
+
+
+class UpstreamSearch:
+    """Collects what one run gets.
+
+    Attributes:
+        files: the files, by their paths in `CHRONOS_UPSTREAM`.
+        absent: the reason for each folder that is left out.
+    """
+
+    def __init__(self, view: View, history: Readable, now_us: Instant):
+        self._view, self._history, self._now_us = view, history, now_us
+        self.files: list[RunFile] = []
+        self.absent: dict[str, str] = {}
+
+    def add_for(self, run: _Run, workflow: _Run | None, step: str) -> None:
+        """Add the files of a run's dependencies, and for a step those of its workflow."""
+        namespace = run.job.namespace
+        if workflow and (earlier := graph_of(workflow.job).preceding(step)):
+            steps = step_runs(self._history, workflow.id, workflow.replay_of, workflow.context.work)
+            done = (each for each in steps if each.is_success and each.node in earlier)
+            self._add({each.folder: each.execution_id for each in done}, namespace)
+        if workflow and workflow.job.namespace == namespace:
+            self._add_dependencies(workflow)
+        self._add_dependencies(run)
+
+    def _add_dependencies(self, run: _Run) -> None:
+        job, context, view = run.job, run.context, self._view
+        if not job.spec.depends_on:
+            return
+        spans = {job.id: [(context.fire_us, context.fire_us + 1)]}
+        past = PastWork(
+            view, self._history, [job], spans, (), now_us=self._now_us, is_complete=False
+        )
+        taken = {file.path.partition("/")[0] for file in self.files}
+        for upstream in filter(None, map(view.job, job.spec.depends_on)):
+            found = _dependency_folders(self._history, past, job, context, upstream)
+            folders = {
+                name: each for name, each in found.items() if name.split("/")[0] not in taken
+            }
+            self.absent |= {name: _NO_RESULT for name, each in folders.items() if not each}
+            runs = {name: each for name, each in folders.items() if each}
+            self._add(runs, upstream.namespace, may_have_moved=True)
+
+    def _add(
+        self, folders: dict[str, ExecutionId], namespace: str, *, may_have_moved: bool = False
+    ) -> None:
+        """Add the files of some runs. Those of another namespace are not revealed."""
+        foreign = {}
+        for found in files_of(self._history, folders):
+            if found.namespace == namespace:
+                self.files.append(found)
+            else:
+                foreign[found.path.removesuffix(f"/{found.file.name}")] = found
+        for folder, found in foreign.items():
+            if may_have_moved and folder in folders:
+                withheld = StoredFile(name="*", size_bytes=0, problem=_MOVED)
+                self.files.append(found._replace(path=f"{folder}/*", file=withheld))
+            else:
+                self.absent[folder] = _OTHER_NAMESPACE
 
 
 def upstream_files(
     view: View, history: Readable, run: Execution, now_us: Instant
 ) -> tuple[UpstreamFile, ...]:
-    """Return the files of a run's dependencies, and for a step also those of earlier steps.
-
-    A step has the dependencies of its workflow. The history must have caught up with the view.
-    """
-    job, parent = view.sent_by(run), view.execution(run.part.run) if run.part else None
-    if job is None:
-        return ()
-    files, owner = list[UpstreamFile](), run
-    if run.part and parent and (workflow := view.sent_by(parent)):
-        earlier = graph_of(workflow).preceding(run.part.node)
-        steps = (
-            step_runs(history, parent.id, parent.replay_of, parent.full_context.work)
-            if earlier
-            else []
-        )
-        folders = {s.folder: s.execution_id for s in steps if s.is_success and s.node in earlier}
-        files += _files(history, folders, job.namespace)
-        if workflow.namespace == job.namespace:
-            job, owner = workflow, parent
-    if job.spec.depends_on and (owner is parent or parent is None):
-        context = owner.full_context
-        spans = {job.id: [(context.fire_us, context.fire_us + 1)]}
-        past = PastWork(view, history, [job], spans, (), now_us=now_us, is_complete=False)
-        steps_with_files = {file.path.partition("/")[0] for file in files}
-        for upstream in filter(None, map(view.job, job.spec.depends_on)):
-            folders = _dependency_folders(history, past, job, context, upstream)
-            found = _files(history, folders, upstream.namespace)
-            files += (file for file in found if file.path.partition("/")[0] not in steps_with_files)
-    return tuple(files)
-
-
-def _files(
-    history: Readable, folders: dict[str, ExecutionId], namespace: str
-) -> list[UpstreamFile]:
-    """Return the files of some runs, except for those of steps that ran in other namespaces."""
-    return [
+    """Return what an open run gets. The history must have caught up with the view."""
+    search = UpstreamSearch(view, history, now_us)
+    if own := _open_run(view, run):
+        workflow = _open_run(view, view.execution(run.part.run)) if run.part else None
+        search.add_for(own, workflow, run.part.node if run.part else "")
+    files = (
         UpstreamFile(
             path=found.path,
-            namespace=namespace,
+            namespace=found.namespace,
             size_bytes=found.file.size_bytes,
             digest=found.file.digest,
             problem=found.file.problem,
         )
-        for found in files_of(history, folders)
-        if found.namespace == namespace
-    ]
+        for found in search.files
+    )
+    absent = (
+        UpstreamFile(path=folder, namespace="", size_bytes=0, problem=reason, is_absent=True)
+        for folder, reason in search.absent.items()
+    )
+    return *files, *absent
+
+
+def upstream_of_past_run(services: Services, execution_id: ExecutionId) -> list[RunFile]:
+    """Return the files that a finished run would get now, as far as the caller may see them."""
+    search = UpstreamSearch(services.view, services.history, services.context.clock.now_us())
+    part = run_of(services.history, execution_id)
+    workflow = _past_run(services, part.run) if part else None
+    search.add_for(_past_run(services, execution_id), workflow, part.node if part else "")
+    return search.files
+
+
+def _open_run(view: View, run: Execution | None) -> _Run | None:
+    job = view.sent_by(run) if run else None
+    return _Run(job, run.id, run.replay_of, run.full_context) if run and job else None
+
+
+def _past_run(services: Services, execution_id: ExecutionId) -> _Run:
+    if still_open := _open_run(services.view, services.view.execution(execution_id)):
+        return still_open
+    row = services.queries.execution(execution_id)
+    if row is None or (job := services.view.job(row["job_id"])) is None:
+        raise Refusal("NOT_FOUND", "the run's job, step or workflow run has been deleted")
+    context = contexts_of(services.history, [execution_id])[execution_id]
+    return _Run(job, execution_id, row["replay_of"] or "", context)
 
 
 def _dependency_folders(
     history: Readable, past: PastWork, job: Job, context: RunContext, upstream: Job
 ) -> dict[str, ExecutionId]:
-    """Return the runs of an upstream job that a run builds on, by their folder."""
+    """Return the runs of an upstream job that a run builds on, by their folder; "" if none did."""
     name = upstream.name
     if upstream.namespace != job.namespace:
         name = f"{upstream.namespace}/{name}"
@@ -101,9 +177,10 @@ def _dependency_folders(
         period = {upstream.id: times or (0, at + 1)}
         works += read_work(history, period, whole=period, with_steps=True, most=SEARCHED_WORK)
     results = [work for work in works if work.has_result and work.run]
+    real = {key: work.run for key, work in latest_successes(history, upstream, results).items()}
     if has_parts:
-        return {f"{name}/{_part_name(upstream, work)}": work.run for work in results}
-    return {name: results[-1].run} if results else {}
+        return {f"{name}/{_part_name(upstream, work)}": real.get(work.key, "") for work in results}
+    return {name: real.get(results[-1].key, "") if results else ""}
 
 
 def _part_name(job: Job, work: WorkRecord) -> str:

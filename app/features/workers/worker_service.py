@@ -286,7 +286,8 @@ class WorkerService:
         )
         if job.spec.reads_upstream_files and (files := self._files()):
             order = structs.replace(order, upstream=await files.upstream_of(request))
-        if worker and worker.version in VERSIONS_WITHOUT_FILES and (order.code or order.upstream):
+        needs_files = any(not file.is_absent for file in order.upstream or ())
+        if worker.version in VERSIONS_WITHOUT_FILES and (order.code or needs_files):
             reason = f"it needs code or files; upgrade the worker {name}"
             raise Unsendable(reason, is_final=True)
         return order

@@ -1282,6 +1282,13 @@ class AsyncExceptions(
 class AsyncExecutions(AsyncAsking):
     """The methods of `client.executions`."""
 
+    async def read_run_stack(self, execution_id: str) -> types.Stack:
+        """Return the frames and variables with which a run's Python code failed."""
+        result: types.Stack = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files/stack"
+        )
+        return result
+
     async def preview_run_table(
         self, execution_id: str, *, name: str | None = None, limit: int | None = None
     ) -> types.TablePreview:
@@ -1293,6 +1300,13 @@ class AsyncExecutions(AsyncAsking):
         """
         result: types.TablePreview = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/files/table", {"name": name, "limit": limit}
+        )
+        return result
+
+    async def list_upstream_files(self, execution_id: str) -> types.UpstreamFiles:
+        """List the files that a repeat of a run would get in `CHRONOS_UPSTREAM`."""
+        result: types.UpstreamFiles = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files/upstream"
         )
         return result
 
@@ -1347,11 +1361,18 @@ class AsyncExecutions(AsyncAsking):
         )
         return result
 
-    async def list_run_files(self, execution_id: str) -> types.RunFiles:
+    async def list_run_files(
+        self, execution_id: str, *, hidden: bool | None = None
+    ) -> types.RunFiles:
         """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's
         steps.
+
+        Args:
+            hidden: Include the files in `.chronos`, which are meant for Chronos.
         """
-        result: types.RunFiles = await self._asks("GET", f"/api/v1/executions/{execution_id}/files")
+        result: types.RunFiles = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files", {"hidden": hidden}
+        )
         return result
 
     async def read_log_lines(

@@ -1256,6 +1256,11 @@ class Exceptions(
 class Executions(Asking):
     """The methods of `client.executions`."""
 
+    def read_run_stack(self, execution_id: str) -> types.Stack:
+        """Return the frames and variables with which a run's Python code failed."""
+        result: types.Stack = self._asks("GET", f"/api/v1/executions/{execution_id}/files/stack")
+        return result
+
     def preview_run_table(
         self, execution_id: str, *, name: str | None = None, limit: int | None = None
     ) -> types.TablePreview:
@@ -1267,6 +1272,13 @@ class Executions(Asking):
         """
         result: types.TablePreview = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/files/table", {"name": name, "limit": limit}
+        )
+        return result
+
+    def list_upstream_files(self, execution_id: str) -> types.UpstreamFiles:
+        """List the files that a repeat of a run would get in `CHRONOS_UPSTREAM`."""
+        result: types.UpstreamFiles = self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files/upstream"
         )
         return result
 
@@ -1319,11 +1331,16 @@ class Executions(Asking):
         )
         return result
 
-    def list_run_files(self, execution_id: str) -> types.RunFiles:
+    def list_run_files(self, execution_id: str, *, hidden: bool | None = None) -> types.RunFiles:
         """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's
         steps.
+
+        Args:
+            hidden: Include the files in `.chronos`, which are meant for Chronos.
         """
-        result: types.RunFiles = self._asks("GET", f"/api/v1/executions/{execution_id}/files")
+        result: types.RunFiles = self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/files", {"hidden": hidden}
+        )
         return result
 
     def read_log_lines(

@@ -10699,6 +10699,54 @@ class SsoBinding(TypedDict):
     """The groups from the user's last login that grant a role."""
 
 
+class Stack(TypedDict):
+    """What a run has recorded of an uncaught Python exception."""
+
+    exceptions: list[StackException]
+    """That exception, followed by those that led to it. It is empty if none was recorded."""
+
+
+class StackException(TypedDict):
+    """An exception with its frames, outermost first."""
+
+    type: str
+    message: NotRequired[str]
+    frames: list[StackFrame]
+
+
+class StackFrame(TypedDict):
+    """A call in the job's own code."""
+
+    file: str
+    line: int
+    function: str
+    first_line: int
+    """The number of the first line of `source`."""
+    source: list[str]
+    variables: list[StackVariable]
+    calls: list[str]
+    """The package of each library frame between this frame and the next."""
+
+
+class StackTable(TypedDict):
+    """The size of a table in a variable, and its first columns and rows."""
+
+    row_count: int
+    column_count: int
+    columns: list[PreviewColumn]
+    rows: list[list[str]]
+
+
+class StackVariable(TypedDict):
+    """A variable of a frame. Secrets are redacted."""
+
+    name: str
+    type: str
+    summary: str
+    """The value or its first entries. It is empty for a table."""
+    table: NotRequired[StackTable]
+
+
 class Statement(TypedDict):
     """SQL generated for a natural-language question.
 
@@ -10751,6 +10799,8 @@ class StepReference(TypedDict):
 
     run_id: str
     step: str
+    index: NotRequired[int]
+    """The position of the run's entry, if the step fans out."""
 
 
 class StepPlan(TypedDict):
@@ -11986,6 +12036,24 @@ class UpgradeRequest(TypedDict):
     """Treat a manual edit of a variable's field as that variable's value."""
     dry_run: NotRequired[bool]
     resolve: NotRequired[dict[str, Literal["mine", "theirs"]]]
+
+
+class UpstreamFile(TypedDict):
+    """A file of earlier work, with its `path` in `CHRONOS_UPSTREAM`."""
+
+    path: str
+    execution_id: str
+    """The run that wrote it."""
+    name: str
+    """Its name among the files of that run."""
+    problem: str | None
+    """Why the file was withheld."""
+
+
+class UpstreamFiles(TypedDict):
+    """The files of a run's earlier steps and dependencies, as far as the caller may read them."""
+
+    files: list[UpstreamFile]
 
 
 class User(TypedDict):

@@ -32,13 +32,18 @@ and lose it if the command is terminated."""
 
 
 class UpstreamFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A file of earlier work, with its `path` in `CHRONOS_UPSTREAM`. See `StoredFile`."""
+    """A file of earlier work, with its `path` in `CHRONOS_UPSTREAM`. See `StoredFile`.
+
+    With `is_absent`, it stands for a folder that is left out. Its `problem` is only a warning,
+    because the command may not need that folder.
+    """
 
     path: str
     namespace: str
     size_bytes: int
     digest: str = ""
     problem: str = ""
+    is_absent: bool = False
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):

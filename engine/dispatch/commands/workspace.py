@@ -24,6 +24,7 @@ from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
 from engine.model.runs.report import FILES_VARIABLE, AttemptReport
+from engine.model.runs.stack import STACK_VARIABLE
 from engine.model.targets.command import Command
 
 CODE_VARIABLE: Final = "CHRONOS_CODE"
@@ -122,7 +123,7 @@ class Workspace:
             return await install(remaining(), installer, mounts)
 
         if order.upstream is not None:
-            await self._fetch_upstream(order.upstream)
+            await self._fetch_upstream([file for file in order.upstream if not file.is_absent])
         lock, shared = b"", list[Mount]()
         if order.code:
             lock = await asyncio.to_thread(self._unpack, await self._source.code_archive(order))
@@ -139,7 +140,7 @@ class Workspace:
         for file in files:
             if file.problem:
                 raise Refused(
-                    f"the upstream file {file.path} was not stored, because {file.problem}; "
+                    f"the upstream file {file.path} is not available, because {file.problem}; "
                     "fix the run that writes it, and repeat that run"
                 )
         folder = self._create(UPSTREAM_VARIABLE)
@@ -176,6 +177,8 @@ class Workspace:
         env = {FILES_VARIABLE: _NO_FOLDER, **paths, **command.env}
         if not (code := paths.get(CODE_VARIABLE)):
             return command.model_copy(update={"env": env})
+        if not self._order.stores_log:  # the job handles data that must not be stored
+            env = {STACK_VARIABLE: "off"} | env
         env = with_search_path(env, "PYTHONPATH", code, f"{code}/src")
         run = _notebook_command(path) if (path := notebook_of(command.run)) else command.run
         update = {"env": env, "directory": command.directory or code, "run": run}
@@ -183,6 +186,10 @@ class Workspace:
 
     async def with_files(self, report: AttemptReport, *, knows_secrets: bool) -> AttemptReport:
         """Store what the command has left, and return the report with those files."""
+        absent = (file for file in self._order.upstream or () if file.is_absent)
+        report = report.with_warnings(
+            *(f"{UPSTREAM_VARIABLE} lacks {file.path}, because {file.problem}" for file in absent)
+        )
         if self.error:
             return report.with_warnings(f"the folder {FILES_VARIABLE} {self.error}")
         if FILES_VARIABLE not in self._variables:

@@ -11,6 +11,8 @@ CASES = {
     "list_run_files": Case("executions/$run/files"),
     "download_run_file": Case("executions/$run/files/download?name=a", status=404),
     "preview_run_table": Case("executions/$run/files/table?name=a", status=404),
+    "read_run_stack": Case("executions/$run/files/stack"),
+    "list_upstream_files": Case("executions/$run/files/upstream"),
     "list_job_results": Case("jobs/$job/results"),
     "upload_code": Case(f"code/default/{DIGEST}?size=1", b"a"),
     "read_code": Case("jobs/$job/code", status=404),

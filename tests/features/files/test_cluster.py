@@ -204,6 +204,78 @@ def test_a_dependent_gets_the_current_files_of_its_own_day(project, tmp_path):
     assert project.succeed("report")["response"] == f"./extract/orders.csv:{day(1)} corrected\n"
 
 
+def test_a_dependent_knows_when_a_day_s_files_are_absent(project):
+    write = 'test -e ok && echo "$CHRONOS_DATE" > "$CHRONOS_FILES/a"'
+    source = job("source", write, schedule="0 0 * * *", covers="previous-day", code=".")
+    reader = job("reader", SHOW_UPSTREAM + "; true", dependencies=["source"], schedule=None)
+    project.write({"ok": ""})
+    project.apply(source, reader)
+    project.repair("source", "--date", day(3))
+    (project.folder / "ok").rename(project.folder / "broken")
+    project.apply()
+    for ago in (3, 2):
+        project.try_ctl("job", "run", "source", "--date", day(ago), "--wait", "2m")
+        project.ctl("repair", "source", "--date", day(ago), "--mark-done", "--note", "ok", "--yes")
+    kept = project.repair("reader", "--date", day(3))
+    assert (kept["response"], kept["warnings"]) == (f"./source/a:{day(3)}\n", [])
+    [warning] = project.repair("reader", "--date", day(2))["warnings"]
+    assert "lacks source, because" in warning
+
+    nodes = {"read": {"type": "job", "config": {"job": "reader"}}}
+    timing = {"schedule": "0 0 * * *", "covers": "previous-day"}
+    project.apply({"kind": "workflow", "name": "caller", "nodes": nodes, **timing})
+    project.repair("caller", "--date", day(3))
+    assert project.latest("reader")["response"] == kept["response"]
+
+    part = {"file": {"job": "source", "name": "a"}}
+    project.apply({"kind": "report", "name": "pinned", "queries": [part]})
+    warnings = project.ctl("job", "set", "source", "name=origin").stderr
+    assert "reader now finds its files in $CHRONOS_UPSTREAM/origin" in warnings
+    assert "pinned reads the files of default/source" in warnings
+
+
+def test_files_of_another_namespace_are_not_left_out_silently(project):
+    write = 'echo 1 > "$CHRONOS_FILES/salaries"'
+    project.apply(job("mover", write))
+    project.succeed("mover")
+    project.ctl("job", "set", "mover", "namespace=hr")
+    project.apply(job("after-move", SHOW_UPSTREAM, dependencies=["hr/mover"], schedule=None))
+    error = project.run("after-move")["error"]
+    assert ("before its job moved" in error, "salaries" in error) == (True, False)
+
+    mixed = workflow("mixed", "pay>show", pay="", show=SHOW_UPSTREAM + "; true")
+    mixed["nodes"]["pay"] = {"type": "job", "config": {"job": "hr/mover"}}
+    project.write({"main.sh": ""})
+    project.apply(mixed)
+    project.succeed("mixed")
+    [warning] = project.latest("mixed.show")["warnings"]
+    assert "lacks pay, because it ran in another namespace" in warning
+
+
+def test_files_count_toward_the_history_quota(project):
+    team = {"kind": "namespace", "name": "limited", "quotas": {"max_history_bytes": 10**9}}
+    write = 'head -c 3000000 /dev/zero > "$CHRONOS_FILES/a"'
+    project.apply(job("large", write, namespace="limited"))
+    project.ctl("job", "run", "limited/large", "--wait", "2m")
+    project.ctl("run", "files", "limited/large")  # waits for the history
+    project.apply(team)
+
+    def used():
+        usage = project.node.request("GET", "/api/v1/namespaces/-/usage")["namespaces"]
+        return next(each for each in usage if each["name"] == "limited")["history_bytes"] or 0
+
+    assert 3_000_000 < wait_for(used) < 3_010_000
+
+
+def test_a_canary_tries_new_code(project):
+    project.write({"word": "old"})
+    project.apply(job("tried", "cat word", code="."))
+    project.write({"word": "new"})
+    project.ctl("job", "canary", "start", "tried", f"code={project.folder}")
+    assert project.ctl("job", "code", "tried", "word").stdout == "new"
+    assert project.node.request("GET", "/api/v1/jobs/default/tried")["canary"]["percent"] == 10
+
+
 def test_a_dependent_does_not_start_without_an_upstream_file(project):
     project.apply(
         job("source", 'ln -s /etc/hosts "$CHRONOS_FILES/link"'),
@@ -211,7 +283,7 @@ def test_a_dependent_does_not_start_without_an_upstream_file(project):
     )
     project.succeed("source")
     run = project.run("reader")
-    assert "the upstream file source/link was not stored, because it is a link" in run["error"]
+    assert "the upstream file source/link is not available, because it is a link" in run["error"]
 
     project.ctl("job", "set", "source", 'command=echo gone > "$CHRONOS_FILES/data"')
     project.succeed("source")
