@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +12,7 @@ from typing import Any, BinaryIO, Final
 from app.cli.documents import FileDocument, is_job, job_ref, reference
 from app.cli.session import print_notice, print_warning
 from app.client.api import ApiClient
-from app.client.code_lock import lock_key
+from app.client.code_lock import lock_key, saved_lock_path
 from app.client.code_packing import PackedCode, commands_in, pack, upload
 from app.client.errors import ApiError
 from engine.core.english import abridged_list, counted, file_size
@@ -66,6 +66,26 @@ def _pack(
         ) from None
     _report(folder, packed)
     return packed
+
+
+def pack_locally(
+    folder: Path, commands: Collection[str], target: Path, locks: Sequence[bytes] = ()
+) -> None:
+    """Pack a folder for a run on this machine. `locks` are preferred to those that it has.
+
+    Without them, its lock is saved in it, so that `apply` uses the packages that were tried.
+
+    Raises:
+        InvalidDocument: the folder cannot be packed.
+    """
+    with target.open("w+b") as archive:
+        packed = pack(
+            folder, commands, archive, on_locking=_announce_locking, preferred_locks=locks
+        )
+    _report(folder, packed)
+    if b"[[packages]]" in packed.lock and not locks:
+        (path := saved_lock_path(folder, commands)).parent.mkdir(exist_ok=True)
+        path.write_bytes(packed.lock)
 
 
 def save_folders(client: ApiClient, jobs: Sequence[dict[str, Any]], parent: Path) -> None:

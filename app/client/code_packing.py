@@ -56,11 +56,13 @@ def pack(
     *,
     resolve: Resolver | None = None,
     commit: str = "",
+    preferred_locks: Iterable[bytes] = (),
 ) -> PackedCode:
     """Write a folder's archive to an empty file.
 
     `earlier_locks`, `on_locking` and `resolve` are for `lock_of`. If `commit` is given, the folder
-    is an unchanged copy of that commit, and Git is not run in it.
+    is an unchanged copy of that commit, and Git is not run in it. `preferred_locks` come before
+    the locks that the folder has, and `earlier_locks` after them.
 
     Raises:
         InvalidDocument: the folder cannot be packed.
@@ -69,7 +71,7 @@ def pack(
     names = {file.name for file in selection.files}
     for command in commands:
         _check_notebook(folder, names, command)
-    earlier = chain(saved_locks(folder), earlier_locks)
+    earlier = chain(preferred_locks, saved_locks(folder), earlier_locks)
     lock = lock_of(folder, names, commands, earlier, on_locking, resolve)
     files = (NewMember(f.name, f.path.read_bytes(), f.is_executable) for f in selection.files)
     try:

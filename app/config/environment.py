@@ -83,6 +83,21 @@ def user_config_dir() -> Path:
     return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "chronos"
 
 
+def user_cache_dir() -> Path:
+    """Return the directory for what Chronos programs can download or build again."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "chronos"
+
+
+def terminal_variables() -> dict[str, str]:
+    """Return the variables that a program needs to use this terminal."""
+    return {name: os.environ[name] for name in ("TERM", "LANG") if name in os.environ}
+
+
+def secret_variable(name: str) -> str | None:
+    """Return the value of a variable that the user has named as the source of a secret."""
+    return os.environ.get(name)
+
+
 def has_browser() -> bool:
     """Return whether a browser can be opened, which is not so over SSH or without a display."""
     if "SSH_CONNECTION" in os.environ:

@@ -259,6 +259,8 @@ security/users-and-roles:
 targets/circuit-breakers:
   setup: job default/report && run default/report
   replace: {"api.example.com:443": "127.0.0.1:8080"}
+scheduling/pipelines:
+  skip: {"": tests/features/pipelines runs these commands with real packages}
 targets/code-and-files:
   setup: |
     mkdir sales && echo 'print("amount")' > sales/extract.py

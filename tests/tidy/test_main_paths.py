@@ -2,9 +2,11 @@
 
 import ast
 import re
+from collections import Counter
 
 import pytest
 
+from app.feature import builtin_features
 from tests.kit.core import MAIN_PATH_MODULE
 from tests.kit.forks import ROOT
 from tests.kit.suites import EXTENDED, EXTERNAL, MAIN_PATH
@@ -45,3 +47,9 @@ def test_every_feature_has_a_main_path(feature):
         f"Add a quick test to tests/features/{feature}/test_api.py, or mark a test in that folder "
         "that needs only Python with @pytest.mark.main_path."
     )
+
+
+def test_no_two_features_declare_the_same_command():
+    commands = (command for feature in builtin_features() for command in feature.commands)
+    names = Counter(name for command in commands for name in command.names)
+    assert [name for name, count in names.items() if count > 1] == []

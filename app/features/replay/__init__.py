@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("executions",),
+    requires=("executions", "pipelines"),
     routes=(
         Routes(
             "api:router",

@@ -1,4 +1,4 @@
-"""The `chronosctl run debug` command, which steps through recorded runs in an editor."""
+"""The `chronosctl run debug` command, for a failed run or as an editor's debug adapter."""
 
 from __future__ import annotations
 
@@ -13,12 +13,25 @@ from app.cli.output import write
 from app.cli.session import print_notice, refuse
 from app.client.api import ApiClient
 from app.config.environment import client_environment
+from app.features.pipelines.options import Results, Secrets
 from app.features.replay.debugger.extension import write_extension
 from app.features.replay.debugger.serving import HOST, DebugServer, serve_debug_session
 
 
 def debug(
     context: typer.Context,
+    run_id: Annotated[
+        str, typer.Argument(metavar="[RUN]", help="The run whose command runs on this machine.")
+    ] = "",
+    code: Annotated[
+        Path | None, typer.Option(help="Run this folder instead of the run's own code.")
+    ] = None,
+    secrets: Secrets = None,
+    env: Annotated[
+        list[str] | None,
+        typer.Option("--env", "-e", metavar="NAME=VALUE", help="Set a variable for the command."),
+    ] = None,
+    to: Results = None,
     port: Annotated[
         int | None,
         typer.Option(min=0, max=65535, help="Listen for editors on this port, on localhost only."),
@@ -30,11 +43,29 @@ def debug(
         ),
     ] = None,
 ) -> None:
-    """Step forward and backward through recorded runs in an editor.
+    """Run a failed run's command on this machine, and stop in the debugger at its exception.
 
-    The editor starts this command and talks to it over standard input and output, using the Debug
-    Adapter Protocol.
+    The command gets that run's code, packages, values and upstream files. It really runs, with only
+    the secrets that you supply, and nothing is recorded in the cluster.
+
+    Without a run, this is the debug adapter with which an editor steps through recorded runs. The
+    editor starts it, and talks to it over standard input and output.
     """
+    if run_id and (port is not None or vscode):
+        raise typer.BadParameter(
+            "--port and --vscode are for an editor, which names the run itself"
+        )
+    if run_id:
+        from app.features.pipelines.debugging import debug_here  # slow to import
+
+        debug_here(context, run_id, code=code, secrets=secrets, env=env, to=to)
+    elif code or secrets or env or to:
+        raise typer.BadParameter("--code, --secret, --env and --to need the ID of a run")
+    else:
+        _serve_editor(context, port, vscode)
+
+
+def _serve_editor(context: typer.Context, port: int | None, vscode: Path | None) -> None:
     if vscode is not None:
         try:
             write(f"code --install-extension {write_extension(vscode)}")

@@ -1,0 +1,8 @@
+"""Runs pipelines and commands on the user's own machine, to try them or to debug a failed run."""
+
+from app.feature import Command, Feature, Heading
+
+FEATURE = Feature(
+    requires=("files",),
+    commands=(Command("try", "cli:try_file", Heading.BUILD),),
+)

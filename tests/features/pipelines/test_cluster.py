@@ -1,0 +1,161 @@
+"""Pipelines in `chronosctl try`, on workers, and in the debugger."""
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.features.files.test_cluster import day, workers_of
+from tests.kit.cluster import ROOT
+from tests.kit.fixtures.pages import pages_of
+from tests.kit.page_node import assert_rendered, unescaped_texts
+from tests.kit.projects import Project, nodes_with_commands, write_files
+
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
+
+SHOPS = """
+import os
+from chronos_client import Pipeline
+
+p = Pipeline("shops", schedule="every day at 2:00", covers="previous-day", inputs={"factor": 2})
+
+@p.step(labels={"pool": "a"})
+def names(day):
+    print("listing the shops")
+    return ["north", "south", {"name": "online"}]
+
+@p.step(each=names, labels={"pool": "b"})
+def revenue(shop, day, factor):
+    return {"shop": str(shop), "day": day, "amount": len(shop) * factor}
+
+@p.step(labels={"pool": "a"}, secrets=["shop-key"])
+def total(revenue, period, files):
+    (files / "report.txt").write_text(f"{revenue} {period} {len(os.environ['SHOP_KEY'])}")
+    return sum(each["amount"] for each in revenue)
+"""
+SALES = """# /// script
+# dependencies = ["pandas", "polars", "pyarrow", "matplotlib"]
+# ///
+import os
+from chronos_client import Pipeline
+
+sales = Pipeline("sales", schedule="every day at 2:00", covers="previous-day")
+
+@sales.step
+def orders(day):
+    import polars
+    return polars.DataFrame({"hour": [9, 9, 10], "total": [1.0, 2.0, 4.0]})
+
+@sales.step(secrets=["shop-key"])
+def hourly(orders, day):
+    frame, login = orders.to_pandas(), "admin:" + os.environ["SHOP_KEY"]
+    return frame.groupby("hour")["amount"].sum().reset_index()
+
+@sales.step
+def chart(hourly):
+    return hourly.plot.bar(x="hour")
+"""
+KEY = "a-long-shop-key"
+SECRET = {"kind": "secret", "name": "shop-key", "value": KEY}
+
+
+@pytest.fixture
+def ctl(tmp_path):
+    """Run `chronosctl` as a process, whose commands share its terminal."""
+
+    def ctl(*arguments, typed=""):
+        env = os.environ | {"PYTHONPATH": str(ROOT), "XDG_CACHE_HOME": str(tmp_path / "cache")}
+        line = [sys.executable, "-c", "from app.cli.main import app; app()", *map(str, arguments)]
+        streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "input": typed}
+        done = subprocess.run(line, cwd=tmp_path, env=env, text=True, check=False, **streams)
+        return done.returncode, done.stdout
+
+    return ctl
+
+
+def files_in(folder):
+    paths = (
+        path for path in folder.rglob("*") if path.is_file() and ".chronos" not in path.parts[-2]
+    )
+    return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+
+
+def test_try_and_two_workers_give_equal_results(tmp_path, ctl):
+    with nodes_with_commands(tmp_path / "nodes", 1) as nodes, workers_of(nodes, tmp_path):
+        project = Project(tmp_path / "project", nodes.leader())
+        project.write({"shops.py": SHOPS})
+        status, output = ctl("try", "project/shops.py")
+        assert (status, "add --secret shop-key=VALUE" in output) == (2, True), output
+        status, output = ctl(
+            "try", "project/shops.py", "--date", day(3), f"--secret=shop-key={KEY}"
+        )
+        assert (status, "total=22" in output) == (0, True), output
+
+        project.apply(SECRET)
+        project.ctl("apply", "-f", project.folder / "shops.py")
+        run = project.repair("shops", "--date", day(3))
+        tried = files_in(project.folder / ".chronos/results/shops" / day(3))
+        assert project.files(run) == tried
+        assert len(tried) == 2
+        entry = project.latest("shops.revenue")
+        status, output = ctl("--url", project.node.url, "run", "debug", entry["id"])
+        assert (status, f"amount={entry['metrics']['amount']:g}" in output) == (0, True), output
+        assert "unchanged" in project.ctl("apply", "-f", project.folder / "shops.py").output
+
+
+def test_try_runs_a_document_of_commands_in_order(tmp_path, ctl):
+    extract = {"name": "extract", "schedule": "0 2 * * *", "covers": "previous-day", "code": "."}
+    extract |= {"command": './extract.sh "$CHRONOS_DATE" > "$CHRONOS_FILES/orders.txt"'}
+    show = 'cat "$CHRONOS_UPSTREAM/extract/orders.txt"; echo $CHRONOS_SCHEDULED_TIME; exit $STATUS'
+    report = {"name": "report", "dependencies": ["extract"], "inputs": {"status": 0}}
+    report |= {"command": {"run": show, "env": {"STATUS": "${{ inputs.status }}"}, "user": "etl"}}
+    script = '#!/bin/sh\necho "orders of $1 at $CHRONOS_SCHEDULED_TIME"'
+    write_files(tmp_path, {"p/jobs.json": json.dumps([report, extract]), "p/extract.sh": script})
+    status, output = ctl("try", "p/jobs.json", "--date", "2027-01-01")
+    assert (status, "orders of 2027-01-01 at 2027-01-02T02:00:00" in output) == (0, True), output
+    status, output = ctl("try", "p/jobs.json", "--input", "status=7")
+    assert (status, "(exit status 7)" in output) == (1, True), output
+    write_files(
+        tmp_path, {"p/call.yaml": "{name: a, schedule: '@daily', webhook: {url: 'http://a'}}"}
+    )
+    assert "only commands can be tried" in ctl("try", "p/call.yaml")[1]
+
+
+def test_a_value_that_cannot_be_stored_names_its_step_s_line(tmp_path, ctl):
+    source = SHOPS.partition("@")[0] + "@p.step\ndef model(): return object()"
+    write_files(tmp_path, {"p/email.py": source})
+    status, output = ctl("try", "p/email.py")
+    assert (status, "email.py, line 7: model has returned, but" in output) == (1, True), output
+
+
+def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
+    with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
+        project = Project(tmp_path / "project", node := nodes.leader())
+        project.write({"sales.py": SALES})
+        project.apply(SECRET)
+        project.ctl("apply", "-f", project.folder / "sales.py")
+        project.try_ctl("job", "run", "sales", "--date", day(2), "--wait", "10m")
+        run = project.latest("sales")
+        assert [*project.files(run)] == ["orders/orders.parquet"]
+
+        with pages_of(node.url) as pages:
+            app = pages.open("executions.execution", id=run["id"], run_tab="Stack")
+        assert_rendered(app)
+        shown = unescaped_texts(app) + "".join(each.proto.body for each in app.get("html"))
+        for text in ("3 rows, 2 columns", "'admin:***'", '"failed"><span>17', day(2), "in pandas"):
+            assert text in shown
+        assert KEY not in shown
+
+        debug = "--url", node.url, "run", "debug", run["id"], "--secret", "shop-key=mine"
+        status, output = ctl(*debug, typed="p [*frame], str(day), login\n")
+        assert f"(['hour', 'total'], '{day(2)}', 'admin:mine')" in output, output
+        assert (status, "really runs" in output, "step_runner" in output) == (1, True, False)
+        project.write({"sales.py": SALES.replace('"amount"', '"total"')})
+        status, output = ctl(*debug, "--code", "project")
+        assert (status, "hourly.parquet" in output, "locking" in output) == (0, True, False), output
+        assert project.latest("sales")["id"] == run["id"]
+
+        project.ctl("apply", "-f", project.folder / "sales.py")
+        assert project.files(project.repair("sales"))["chart/chart.png"].startswith(b"\x89PNG")
