@@ -15,7 +15,7 @@ import sys
 import traceback
 from datetime import date, time, timedelta
 from decimal import Decimal
-from itertools import islice
+from itertools import islice, takewhile
 from pathlib import Path, PosixPath
 from types import BuiltinFunctionType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
@@ -135,13 +135,19 @@ def _own_frames(error: BaseException) -> list[tuple[FrameType, dict[str, Any]]]:
         if file := _own_file(frame):
             code = frame.f_code
             first = max(code.co_firstlineno, line - LINES_BEFORE)
-            lines = linecache.getlines(code.co_filename)[first - 1 : line + LINES_AFTER]
+            lines = linecache.getlines(code.co_filename)
+            rest = takewhile(_is_indented, lines[line : line + LINES_AFTER])
+            lines = "".join([*lines[first - 1 : line], *rest]).rstrip().split("\n")
             source = [_whole(text.rstrip(), TEXT_CHARS_MAX) for text in lines]
             place = {"file": file, "line": line, "function": code.co_name, "first_line": first}
             frames.append((frame, {**place, "source": source, "variables": [], "calls": []}))
         elif frames:
             frames[-1][1]["calls"].append(str(frame.f_globals.get("__name__")).partition(".")[0])
     return frames[-FRAMES_MAX:]
+
+
+def _is_indented(line: str) -> bool:
+    return line[:1].isspace()
 
 
 def _variables(frame: FrameType) -> list[tuple[str, Any]]:
