@@ -13,7 +13,7 @@ from typing import Any, Final, NoReturn
 from app.formats.pipeline_source import PipelineSource, StepSource, find_pipelines, refuse
 from app.formats.schedule_grammar.fields import timing_fields
 from app.sdk.chronos_client.pipeline import CommandOptions, PipelineOptions, StepOptions
-from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUT_PREFIX, RUN_PARAMETERS
+from app.sdk.chronos_client.step_runner import ENTRY_VARIABLE, INPUTS_VARIABLE, RUN_PARAMETERS
 from engine.core.errors import InvalidDocument
 from engine.model.validation.reader import one_of
 
@@ -119,8 +119,8 @@ class _Compiler:
         defaults, own = _command_fields(self._options), _command_fields(step.options)
         config = defaults | own
         env = defaults.get("env", {}) | own.get("env", {})
-        for name in step.parameters.keys() & self._options.get("inputs", {}).keys():
-            env[INPUT_PREFIX + name] = "${{ inputs." + name + " }}"
+        if step.parameters.keys() & self._options.get("inputs", {}).keys():
+            env[INPUTS_VARIABLE] = "${{ inputs }}"
         node.pop("after", None)
         if each := node.get("each"):
             node["each"], env[ENTRY_VARIABLE] = f"steps.{each}.output", "${{ index }}"

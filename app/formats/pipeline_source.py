@@ -19,6 +19,10 @@ PIPELINE_SUFFIX: Final = ".py"
 MARKERS: Final = ("chronos_client", "Pipeline")
 """Every file with a pipeline contains these words."""
 _REFERENCES: Final = ("after", "each")
+_MUTATING_METHODS: Final = (
+    *("append", "extend", "insert", "remove", "sort", "reverse"),
+    *("update", "setdefault", "pop", "popitem", "clear"),
+)
 _LITERAL_HINT: Final = "write a literal, or a constant that this file sets once at its top level"
 _TOP_LEVEL_HINT: Final = "put @PIPELINE.step above a function at the top level of this file"
 
@@ -115,11 +119,16 @@ class _Reader:
         name, line, arguments = function.name, function.lineno, function.args
         if name in self._pipelines:
             refuse(self._file, line, f"{name} replaces the pipeline's variable", "rename one")
+        is_below_other = False
         for decorator in function.decorator_list:
             call = decorator if isinstance(decorator, ast.Call) else None
             target = call.func if call else decorator
             if (pipeline := self._pipeline_of(target)) is None:
+                is_below_other = True
                 continue
+            if is_below_other:
+                reason = f"a run would skip the decorators above .step of {name}"
+                refuse(self._file, line, reason, "put .step first")
             self._understood.add(target)
             if name in pipeline.steps:
                 refuse(self._file, line, f"the step {name} is defined twice", "rename one")
@@ -186,18 +195,24 @@ def _class_names(module: ast.Module) -> Iterator[str]:
 
 
 def _constants(module: ast.Module) -> dict[str, ast.expr]:
-    """Return the top-level variables that are assigned only once in the whole file."""
-    stored = Counter(
-        node.id
-        for node in ast.walk(module)
-        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)
-    )
+    """Return the top-level variables that nothing in the file changes after their assignment."""
+    stored = Counter(map(_changed_variable, ast.walk(module)))
     return {
         name: value
         for statement in module.body
         for name, value in _assignment(statement)
         if stored[name] == 1
     }
+
+
+def _changed_variable(node: ast.AST) -> str:
+    """Return the variable that a node assigns, or whose list or dict it changes, or ""."""
+    is_store = isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
+    if not (is_store or (isinstance(node, ast.Attribute) and node.attr in _MUTATING_METHODS)):
+        return ""
+    while isinstance(node, ast.Subscript | ast.Attribute):
+        node = node.value
+    return node.id if isinstance(node, ast.Name) else ""
 
 
 def _assignment(statement: ast.stmt) -> list[tuple[str, ast.expr]]:

@@ -6,7 +6,6 @@ import asyncio
 import fcntl
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -44,7 +43,7 @@ class LocalCommand:
         archive: its packed code, if it has any.
         upstream: the files for `CHRONOS_UPSTREAM`, by their path there.
         results: the folder that receives the files that it leaves.
-        captures_output: whether its standard output is also returned.
+        captures_output: whether its standard output is returned instead of shown.
     """
 
     namespace: str
@@ -193,6 +192,4 @@ def _run_process(order: Order, command: Command, values: Path) -> tuple[int, str
     finally:
         if launch.script_folder:
             shutil.rmtree(launch.script_folder, ignore_errors=True)
-    output = (done.stdout or b"").decode(errors="replace")
-    sys.stdout.write(output)
-    return done.returncode, output
+    return done.returncode, (done.stdout or b"").decode(errors="replace")

@@ -124,7 +124,8 @@ def _own_file(frame: FrameType) -> str:
     """Return the path of a frame's file in the job's code, or "" if it belongs to a library."""
     folder, name = os.path.realpath(os.environ["CHRONOS_CODE"]) + "/", frame.f_code.co_filename
     path = os.path.realpath(name)
-    is_own = path.startswith(folder) and not name.startswith("<") and "/site-packages/" not in path
+    # Compiled extensions name their source by a relative path, which does not exist here.
+    is_own = path.startswith(folder) and os.path.isfile(path) and "/site-packages/" not in path
     return path[len(folder) :] if is_own else ""
 
 
@@ -231,9 +232,14 @@ def _table(value: Any) -> dict[str, Any] | None:
 
 
 def _pandas_table(head: Any, row_count: int, column_count: int) -> dict[str, Any]:
-    if any(name is not None for name in head.index.names):  # such as the keys of a groupby
+    hides_row = [type(label) is str and bool(_CREDENTIAL.search(label)) for label in head.index]
+    has_labels = head.index.names != [None] or head.index.dtype.kind != "i"
+    if has_labels:  # such as the keys of a groupby, or the columns of one row
         head = head.reset_index(allow_duplicates=True)
-    rows = head.itertuples(index=False, name=None)
+    rows = [
+        [row[0], *[HIDDEN] * (len(row) - 1)] if hides_row[number] else row
+        for number, row in enumerate(head.itertuples(index=False, name=None))
+    ]
     return _table_of((row_count, column_count), head.columns, head.dtypes, rows)
 
 

@@ -13,7 +13,7 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import module_from_spec
 from pathlib import Path
-from types import TracebackType
+from types import ModuleType, TracebackType
 from typing import Any, Final, NoReturn
 
 from . import step_values
@@ -21,7 +21,8 @@ from .pipeline import Period, Pipeline, Step
 
 ENTRY_VARIABLE: Final = "CHRONOS_ENTRY"
 """Has the position of a fan-out's entry in its list."""
-INPUT_PREFIX: Final = "CHRONOS_INPUT_"
+INPUTS_VARIABLE: Final = "CHRONOS_INPUTS"
+"""Has all inputs as a JSON object."""
 RUN_PARAMETERS: Final = ("day", "period", "files", "upstream")
 """The parameters whose values come from the run, unless a step or an input has that name."""
 LABEL_CHARS_MAX: Final = 60
@@ -36,9 +37,7 @@ def main(file: str, pipeline_name: str, step_name: str) -> None:
     logging.basicConfig(level=logging.INFO)  # unless the pipeline's file has set up logging
     step = pipeline.steps[step_name]
     has_fan_out = any(other.each == step_name for other in pipeline.steps.values())
-    value = step.function(**_arguments(pipeline, step))
-    if isinstance(value, Coroutine):
-        value = import_module("asyncio").run(value)
+    value = _call(step, _arguments(pipeline, step))
     if has_fan_out:
         value = _entries(step, value)
     try:
@@ -52,16 +51,40 @@ def main(file: str, pipeline_name: str, step_name: str) -> None:
             output.write(json.dumps(_labels(value)) + "\n")
 
 
+def _call(step: Step, arguments: dict[str, Any]) -> Any:
+    try:
+        value = step.function(**arguments)
+        return import_module("asyncio").run(value) if isinstance(value, Coroutine) else value
+    except SystemExit as ending:
+        if ending.code:
+            raise
+        return None
+
+
 def _import_pipeline(file: Path, name: str) -> Pipeline:
+    """Import a pipeline, and check that it has the steps that were read from its source."""
+    variables = vars(_import_file(file))
+    pipelines = (each for each in variables.values() if isinstance(each, Pipeline))
+    pipeline = next(each for each in pipelines if each.name == name)
+    for step_name, step in pipeline.steps.items():
+        is_own = step.function.__module__ == variables["__name__"]
+        if not (is_own and variables.get(step_name) is step.function):
+            reason = f"the step {step_name} is not a function of that name in {file}"
+            _fail(step, f"{reason}; move it there, and give its decorators functools.wraps")
+    return pipeline
+
+
+def _import_file(file: Path) -> ModuleType:
+    if file.parent.parts and file.with_name("__init__.py").exists():  # it may import relatively
+        return import_module(".".join(file.with_suffix("").parts))
     sys.path.insert(0, str(file.resolve().parent))
     # The file may have the name of a module that is loaded already, such as `email`.
-    module_name = file.stem if file.stem not in sys.modules else f"{file.stem}_pipeline"
-    loader = SourceFileLoader(module_name, str(file.resolve()))
-    module = sys.modules[module_name] = module_from_spec(ModuleSpec(module_name, loader))
+    name = file.stem if file.stem not in sys.modules else f"{file.stem}_pipeline"
+    loader = SourceFileLoader(name, str(file.resolve()))
+    module = sys.modules[name] = module_from_spec(ModuleSpec(name, loader))
     module.__file__ = loader.path
     loader.exec_module(module)
-    values = vars(module).values()
-    return next(each for each in values if isinstance(each, Pipeline) and each.name == name)
+    return module
 
 
 def _arguments(pipeline: Pipeline, step: Step) -> dict[str, Any]:
@@ -74,18 +97,10 @@ def _arguments(pipeline: Pipeline, step: Step) -> dict[str, Any]:
         if name in pipeline.steps:
             arguments[name] = _value_of(pipeline, step, name)
         elif name in pipeline.inputs:
-            text = os.environ[INPUT_PREFIX + name]
-            arguments[name] = text if isinstance(pipeline.inputs[name], str) else _parsed(text)
+            arguments[name] = json.loads(os.environ[INPUTS_VARIABLE])[name]
         elif name in RUN_PARAMETERS:
             arguments[name] = _run_value(name)
     return arguments
-
-
-def _parsed(text: str) -> Any:
-    try:
-        return json.loads(text)
-    except ValueError:  # an expression passes a text on without quotes
-        return text
 
 
 def _run_value(name: str) -> date | Period | Path:

@@ -6,26 +6,27 @@ Nothing is pickled, and a library is imported only if the value belongs to it.
 
 from __future__ import annotations
 
+import atexit
 import json
+import os
 import re
 import shutil
 import sys
-from collections.abc import Callable
-from datetime import date, datetime
+import tempfile
+from collections import Counter
+from collections.abc import Callable, Sequence
 from decimal import Decimal
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
+from .pandas_tables import read_table, write_table
+from .scalar_values import decode_scalar, encode_scalar, is_a, without_numpy
+
 MANIFEST: Final = ".chronos/value.json"
 METRICS_MAX: Final = 50
 _SCALARS: Final = (type(None), bool, int, float, str)
 _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tuple, "set": set}
-_PARSED: Final[dict[str, Callable[[str], Any]]] = {
-    "date": date.fromisoformat,
-    "datetime": datetime.fromisoformat,
-    "Decimal": Decimal,
-}
 _METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
 
 Entry = dict[str, Any]
@@ -38,15 +39,17 @@ class UnstorableError(TypeError):
 
 def save(value: object, name: str, folder: Path) -> dict[str, float]:
     """Store a step's value in its folder, and return the numbers in it that are metrics."""
-    entry = _Writer(folder).describe(value, name, is_whole=True)
+    folder = folder.resolve()
     (folder / MANIFEST).parent.mkdir(exist_ok=True)
-    (folder / MANIFEST).write_text(json.dumps(entry), encoding="utf-8")
+    entry = _Writer(folder).describe(value, name, is_whole=True)
+    text = json.dumps(entry, default=lambda path: str(path.relative_to(folder)))
+    (folder / MANIFEST).write_text(text, encoding="utf-8")
     named = value.items() if isinstance(value, dict) else [(name, value)]
     metrics = {
         key: float(number)
         for key, item in named
         if isinstance(key, str) and _METRIC_NAME.fullmatch(key)
-        if type(number := _without_numpy(item)) in (int, float, Decimal)
+        if type(number := without_numpy(item)) in (int, float, Decimal)
     }
     return metrics if len(metrics) <= METRICS_MAX else {}  # a large mapping is data
 
@@ -54,15 +57,6 @@ def save(value: object, name: str, folder: Path) -> dict[str, float]:
 def load(folder: Path) -> Any:
     """Return the value in a step's folder, or raise `FileNotFoundError` if it has none."""
     return _read(json.loads((folder / MANIFEST).read_text(encoding="utf-8")), folder)
-
-
-def _is_a(value: object, module: str, class_name: str) -> bool:
-    return isinstance(value, getattr(sys.modules.get(module), class_name, ()))
-
-
-def _without_numpy(value: Any) -> Any:
-    is_scalar = any(_is_a(value, "numpy", name) for name in ("number", "bool_", "str_"))
-    return value.item() if is_scalar else value
 
 
 def _is_json(value: object) -> bool:
@@ -75,12 +69,12 @@ def _is_json(value: object) -> bool:
 class _Writer:
     """Writes the files of one value."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, folder: Path, prefix: str = "") -> None:
+        self._folder, self._prefix = folder, prefix
 
     def _new_file(self, name: str, suffix: str) -> Path:
         """Return a path that replaces none of the files that the step has written itself."""
-        name = re.sub(r"[^\w.-]", "_", name)[:200]
+        name = self._prefix + re.sub(r"[^\w.-]", "_", name)[:200]
         path, number = self._folder / f"{name}{suffix}", 1
         while path.exists():
             path = self._folder / f"{name}-{(number := number + 1)}{suffix}"
@@ -88,17 +82,15 @@ class _Writer:
 
     def describe(self, value: Any, name: str, *, is_whole: bool = False) -> Entry:
         """Write the files that a value needs, and return its entry."""
-        value = _without_numpy(value)
+        value = without_numpy(value)
         kind = type(value).__name__
         if _is_json(value):
             if is_whole and value and isinstance(value, list | dict):  # for people to read
                 text = json.dumps(value, ensure_ascii=False)
                 self._new_file(name, ".json").write_text(text, encoding="utf-8")
             return {"type": "json", "value": value}
-        if type(value) in (date, datetime, Decimal):
-            return {"type": kind, "value": str(value)}
-        if _is_a(value, "pandas", "Timestamp"):
-            return {"type": "pandas.Timestamp", "value": str(value)}
+        if scalar := encode_scalar(value):
+            return {"type": "scalar", "value": scalar}
         if type(value) in _COLLECTIONS.values():
             items = [self.describe(item, f"{name}.{number}") for number, item in enumerate(value)]
             return {"type": kind, "items": items}
@@ -107,7 +99,7 @@ class _Writer:
                 [self.describe(key, name), self.describe(item, f"{name}.{key}")]
                 for key, item in value.items()
             ]
-            return {"type": "dict", "items": pairs}
+            return {"type": "Counter" if type(value) is Counter else "dict", "items": pairs}
         if (
             entry := self._table(value, name)
             or self._figure(value, name)
@@ -116,98 +108,118 @@ class _Writer:
             return entry
         raise UnstorableError(
             f"a value of the type {kind} cannot be stored. Return a table, a figure, or numbers, "
-            "texts and dates in lists and dicts; or save it to a file, and return that Path"
+            "texts and dates in lists and dicts, as list(VALUE) may give; or save it to a file, "
+            "and return that Path"
         )
 
     def _table(self, value: Any, name: str) -> Entry | None:
-        if _is_a(value, "polars", "LazyFrame"):
+        if is_a(value, "polars", "LazyFrame"):
             value = value.collect()
         path, kind = self._new_file(name, ".parquet"), type(value).__name__
-        if _is_a(value, "pandas", "Series"):
-            _write_pandas(value.to_frame("value" if value.name is None else value.name), path)
-            return {"type": "pandas.Series", "file": path.name, "has_name": value.name is not None}
-        if _is_a(value, "pandas", "DataFrame"):
-            _write_pandas(value, path)
-            library = "geopandas" if _is_a(value, "geopandas", "GeoDataFrame") else "pandas"
-            return {"type": f"{library}.DataFrame", "file": path.name}
-        if _is_a(value, "polars", "DataFrame") or _is_a(value, "polars", "Series"):
+        if is_a(value, "geopandas", "GeoDataFrame"):
+            value.to_parquet(path)
+            return {"type": "geopandas.DataFrame", "file": path}
+        if is_a(value, "pandas", "Series") or is_a(value, "pandas", "DataFrame"):
+            return self._pandas_table(value, path)
+        if is_a(value, "polars", "DataFrame") or is_a(value, "polars", "Series"):
             (value.to_frame() if kind == "Series" else value).write_parquet(path)
-            return {"type": f"polars.{kind}", "file": path.name}
-        if _is_a(value, "pyarrow", "Table"):
+            return {"type": f"polars.{kind}", "file": path}
+        if is_a(value, "pyarrow", "Table"):
             import_module("pyarrow.parquet").write_table(value, path)
-            return {"type": "pyarrow.Table", "file": path.name}
-        if _is_a(value, "numpy", "ndarray") and not value.dtype.hasobject:
+            return {"type": "pyarrow.Table", "file": path}
+        if is_a(value, "numpy", "ndarray") and not value.dtype.hasobject:
             path = self._new_file(name, ".npy")
             sys.modules["numpy"].save(path, value, allow_pickle=False)
-            return {"type": "numpy.ndarray", "file": path.name}
+            return {"type": "numpy.ndarray", "file": path}
         return None
 
+    def _pandas_table(self, value: Any, path: Path) -> Entry:
+        is_series = value.ndim == 1
+        frame = (
+            value.to_frame("value" if value.name is None else value.name) if is_series else value
+        )
+        try:
+            rest = write_table(frame, path)
+        except ImportError:
+            raise UnstorableError(
+                "storing a table needs pyarrow; add it to the dependencies"
+            ) from None
+        except (ValueError, TypeError, NotImplementedError) as error:
+            path.unlink(missing_ok=True)
+            raise UnstorableError(f"the table cannot be stored as Parquet: {error}") from None
+        rest |= {"series": value.name} if is_series else {}
+        hidden = _Writer(self._folder, prefix=".chronos/")
+        return {"type": "pandas", "file": path, "rest": hidden.describe(rest, path.stem)}
+
     def _figure(self, value: Any, name: str) -> Entry | None:
-        if _is_a(value, "matplotlib.axes", "Axes") or _is_a(value, "seaborn.axisgrid", "_BaseGrid"):
+        if is_a(value, "matplotlib.axes", "Axes") or is_a(value, "seaborn.axisgrid", "_BaseGrid"):
             value = value.figure
-        if _is_a(value, "matplotlib.figure", "Figure"):
+        if is_a(value, "matplotlib.figure", "Figure"):
             value.savefig(path := self._new_file(name, ".png"), bbox_inches="tight")
-        elif _is_a(value, "plotly.basedatatypes", "BaseFigure"):
+        elif is_a(value, "plotly.basedatatypes", "BaseFigure"):
             value.write_json(path := self._new_file(name, ".json"))
-        elif _is_a(value, "PIL.Image", "Image"):
+        elif is_a(value, "PIL.Image", "Image"):
             value.save(path := self._new_file(name, ".png"))
         else:
             return None
-        return {"type": "path", "file": path.name}
+        return {"type": "path", "file": path}
 
     def _file(self, value: Any, name: str) -> Entry | None:
         if type(value) is bytes:
             (path := self._new_file(name, ".bin")).write_bytes(value)
-            return {"type": "bytes", "file": path.name}
+            return {"type": "bytes", "file": path}
         if not isinstance(value, Path):
             return None
         if not value.exists():
             raise UnstorableError(f"the path {value} does not exist")
-        source, folder = value.resolve(), self._folder.resolve()
-        if source.is_relative_to(folder):
-            return {"type": "path", "file": str(source.relative_to(folder))}
-        path = self._new_file(value.stem or name, value.suffix)
-        (shutil.copytree if source.is_dir() else shutil.copyfile)(source, path)
-        return {"type": "path", "file": path.name}
-
-
-def _write_pandas(frame: Any, path: Path) -> None:
-    try:
-        frame.to_parquet(path)
-    except ImportError:
-        raise UnstorableError("storing a table needs pyarrow; add it to the dependencies") from None
-    except (ValueError, TypeError, NotImplementedError) as error:
-        path.unlink(missing_ok=True)
-        raise UnstorableError(f"the table cannot be stored as Parquet: {error}") from None
+        path = source = value.resolve()
+        if not source.is_relative_to(self._folder):
+            path = self._new_file(value.stem or name, value.suffix)
+            (shutil.copytree if source.is_dir() else shutil.copyfile)(source, path)
+        empty = [os.path.relpath(each, path) for each, *inside in os.walk(path) if not any(inside)]
+        return {"type": "path", "file": path, "empty": empty}
 
 
 def _read(entry: Entry, folder: Path) -> Any:
     kind = entry["type"]
     if kind == "json":
         return entry["value"]
-    if kind in _PARSED:
-        return _PARSED[kind](entry["value"])
-    if kind == "pandas.Timestamp":
-        return import_module("pandas").Timestamp(entry["value"])
+    if kind == "scalar":
+        return decode_scalar(entry["value"])
+    if kind == "pandas":
+        rest = _read(entry["rest"], folder)
+        frame = read_table(folder / entry["file"], rest)
+        return frame.iloc[:, 0].rename(rest["series"]) if "series" in rest else frame
     if kind in _COLLECTIONS:
         return _COLLECTIONS[kind](_read(item, folder) for item in entry["items"])
-    if kind == "dict":
-        return {_read(key, folder): _read(item, folder) for key, item in entry["items"]}
+    if kind in ("dict", "Counter"):
+        items = {_read(key, folder): _read(item, folder) for key, item in entry["items"]}
+        return items if kind == "dict" else Counter(items)
     return _read_file(entry, folder / entry["file"])
 
 
 def _read_file(entry: Entry, path: Path) -> Any:
     library, _, kind = entry["type"].partition(".")
     if not kind:
-        return path.read_bytes() if library == "bytes" else path
+        return (
+            path.read_bytes() if library == "bytes" else _with_folders(path, entry.get("empty", ()))
+        )
     if library == "numpy":
         return import_module("numpy").load(path, allow_pickle=False)
     if library == "pyarrow":
         return import_module("pyarrow.parquet").read_table(path)
     frame = import_module(library).read_parquet(path)
-    if kind != "Series":
-        return frame
-    if library == "polars":
-        return frame.to_series()
-    series = frame.iloc[:, 0]
-    return series if entry["has_name"] else series.rename(None)
+    return frame.to_series() if kind == "Series" else frame
+
+
+def _with_folders(path: Path, empty_folders: Sequence[str]) -> Path:
+    """Return a stored path, or a copy that has the empty folders, which a run does not keep."""
+    if not empty_folders:
+        return path
+    copy = Path(tempfile.mkdtemp(), path.name)
+    atexit.register(shutil.rmtree, copy.parent, ignore_errors=True)
+    if path.exists():
+        shutil.copytree(path, copy)
+    for name in empty_folders:
+        (copy / name).mkdir(parents=True, exist_ok=True)
+    return copy

@@ -130,6 +130,24 @@ def test_a_value_that_cannot_be_stored_names_its_step_s_line(tmp_path, ctl):
     assert (status, "email.py, line 7: model has returned, but" in output) == (1, True), output
 
 
+def test_a_pipeline_may_be_in_a_package_but_its_steps_must_be_in_its_file(tmp_path, ctl):
+    source = """from chronos_client import Pipeline
+from .names import NAME
+p = Pipeline("p", code="..", inputs={"version": None})
+@p.step
+def first(version): print(NAME, repr(version)); raise SystemExit
+@p.step
+def second(first): print("after", first)
+"""
+    write_files(tmp_path, {"p/a/__init__.py": "", "p/a/names.py": "NAME = 'n'", "p/a/p.py": source})
+    status, output = ctl("try", "p/a/p.py", "--input", "version=1.10")
+    assert (status, "n '1.10'" in output, "after None" in output) == (0, True, True), output
+    more = "from .p import p\n@p.step\ndef third(): ..."
+    write_files(tmp_path, {"p/a/p.py": source + "from . import more", "p/a/more.py": more})
+    status, output = ctl("try", "p/a/p.py")
+    assert (status, "more.py, line 2: the step third is not" in output) == (1, True), output
+
+
 def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
     with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
         project = Project(tmp_path / "project", node := nodes.leader())

@@ -58,7 +58,7 @@ def test_a_pipeline_is_a_workflow_with_code():
         "run": "exec python -m chronos_client.step_runner sales.py sales shops",
         "labels": {"host": "data-1"},
         "env": {
-            "CHRONOS_INPUT_region": "${{ inputs.region }}",
+            "CHRONOS_INPUTS": "${{ inputs }}",
             "DB_PASSWORD": "${secret:db-password}",
             "MODE": "fast",
         },
@@ -89,6 +89,9 @@ def test_code_may_be_a_folder_above():
         ("", "", "line 2: sales has no steps"),
         (", host=os.environ['H']", "", "line 2: .*unknown until the file runs"),
         (", host=H", "H = 'a'\nif x: H = 'b'", "line 2: H is unknown"),
+        (", env=E", "E = {}\nE['A'] = 'b'", "line 2: E is unknown"),
+        (", dependencies=D", "D = []\nD.append('a')", "line 2: D is unknown"),
+        ("", "@checked\n@p.step\ndef a(): ...", "line 5: a run would skip the decorators"),
         (", schedule='tomorrow at 9am'", "@p.step\ndef a(): ...", "line 2: .*today's date"),
         (", code='lib'", "@p.step\ndef a(): ...", "line 2: code must contain this file"),
     ],

@@ -54,6 +54,13 @@ def test_only_the_user_s_frames_are_recorded_with_source_and_tables(fail):
     assert summaries(exception)["day"] == "{'n': [" + "1, " * 10 + "... 99 in all]}"
 
 
+def test_a_row_has_its_labels_and_compiled_frames_are_a_library_s(fail, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    source = "import pandas as pd\nrow = pd.Series({'day': 'x', 'password': 'a1b2c3'})\n"
+    [frame] = fail(source + "pd.to_datetime(row, format='%Y')")[0]["frames"]
+    assert frame["variables"][0]["table"]["rows"] == [["day", "x"], ["password", "***"]]
+
+
 def test_the_cause_of_an_exception_is_recorded_too(fail):
     exceptions = fail("try:\n  1 / 0\nexcept Exception as e:\n  raise ValueError('no') from e")
     assert [each["type"] for each in exceptions] == ["ValueError", "ZeroDivisionError"]

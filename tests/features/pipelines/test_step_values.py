@@ -1,8 +1,11 @@
 """What a step returns is what the next one receives."""
 
-from datetime import UTC, date, datetime
+import shutil
+from collections import Counter
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import NamedTuple
+from zoneinfo import ZoneInfo
 
 import numpy as np
 import pandas as pd
@@ -12,6 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from app.sdk.chronos_client.scalar_values import without_numpy
 from app.sdk.chronos_client.step_values import UnstorableError, load, save
 
 ORDERS = pd.DataFrame({"hour": [9, 9, 10], "amount": [1.5, 2.0, None], "shop": ["a", "b", "a"]})
@@ -42,28 +46,68 @@ def test_plain_values_keep_their_types(value, tmp_path_factory):
     assert passed_on(value, tmp_path_factory.mktemp("value")) == value
 
 
-def test_times_and_decimals_keep_their_types(tmp_path):
-    value = [date(2027, 1, 1), datetime(2027, 1, 1, tzinfo=UTC), Decimal("1.10"), pd.Timestamp(1)]
+def test_scalars_keep_their_types(tmp_path):
+    berlin = ZoneInfo("Europe/Berlin")
+    value = [
+        date(2027, 1, 1),
+        datetime(2027, 1, 1, tzinfo=UTC),
+        datetime(2027, 3, 28, tzinfo=berlin),
+    ]
+    value += [Decimal("1.10"), timedelta(1, 2, 3), Counter("aa"), pd.NaT, pd.NA, pd.Timestamp(1)]
+    value += [pd.Timestamp("2027-03-28", tz=berlin), pd.Timedelta("90m"), pd.Period("2027-01")]
     assert [*map(repr, passed_on(value, tmp_path))] == [*map(repr, value)]
 
 
-@pytest.mark.parametrize(
-    "table",
-    [
-        ORDERS,
-        ORDERS.groupby("hour").agg({"amount": ["sum", "mean"]}),
-        ORDERS.groupby("shop")["amount"].sum(),
-        ORDERS.groupby("shop").size(),
-        ORDERS[:0],
-        pa.table({"a": [1]}),
-    ],
-)
-def test_a_table_is_a_parquet_file(table, tmp_path):
+DAYS = pd.date_range("2027-03-27", periods=3, tz="Europe/Berlin")
+BINS = pd.cut(ORDERS["hour"], [0, 9, 24])
+TABLES = [
+    ORDERS,
+    ORDERS[:0],
+    ORDERS[ORDERS["shop"] == "a"],
+    ORDERS.iloc[0],
+    ORDERS.describe(include="all"),
+    ORDERS.groupby("hour").agg({"amount": ["sum", "mean"]}),
+    ORDERS.groupby(["shop", "hour"])["amount"].sum(),
+    ORDERS.groupby(BINS).size(),
+    ORDERS.assign(bin=BINS, shop=ORDERS["shop"].astype("category"), day=DAYS.date),
+    ORDERS.assign(day=DAYS.date).pivot_table("amount", "shop", "day"),
+    ORDERS.set_index(DAYS),
+    ORDERS.set_index(DAYS.tz_localize(None).to_period("D")),
+    ORDERS[["hour", "hour"]].astype("category"),
+    pd.crosstab(ORDERS["shop"], ORDERS["hour"] > 9),
+    pd.DataFrame(
+        {"tags": [["x"], []], "json": [{"a": 1}, {"b": 2}], "none": [{}, {}], 7: [1, "a"]}
+    ),
+    pd.Series([2**53 + 1, None], dtype=object),
+]
+
+
+def cells(table):
+    """Return the values as text, which tells lists from arrays, and integers from floats."""
+    return [repr(without_numpy(value)) for value in table.to_numpy().flat]
+
+
+@pytest.mark.parametrize("table", TABLES, ids=range(len(TABLES)))
+def test_a_pandas_table_is_a_parquet_file_and_arrives_unchanged(table, tmp_path):
     received = passed_on(table, tmp_path)
-    assert type(received) is type(table)
-    assert received.equals(table)
-    assert getattr(received, "name", None) == getattr(table, "name", None)
+    assert_equal = (
+        pd.testing.assert_frame_equal if table.ndim == 2 else pd.testing.assert_series_equal
+    )
+    assert_equal(received, table, check_exact=True)
+    assert cells(received) == cells(table)
     assert visible(tmp_path) == ["step.parquet"]
+    assert len(pd.read_parquet(tmp_path / "step.parquet")) == len(table)
+
+
+def test_an_arrow_table_stays_one(tmp_path):
+    assert passed_on(pa.table({"a": [1]}), tmp_path).equals(pa.table({"a": [1]}))
+
+
+def test_an_empty_folder_is_passed_on(tmp_path):
+    (tmp_path / "out/inner").mkdir(parents=True)
+    save(tmp_path / "out", "step", tmp_path)
+    shutil.rmtree(tmp_path / "out")  # a run keeps only files
+    assert [path.name for path in load(tmp_path).iterdir()] == ["inner"]
 
 
 def test_several_results_have_files_and_metrics_of_their_own(tmp_path):
@@ -94,7 +138,7 @@ class Split(NamedTuple):
     [
         (object(), "type object cannot be stored"),
         ([Split(1)], "type Split cannot be stored"),
-        (pd.DataFrame({"mixed": [1, "a"]}), "as Parquet: .*mixed"),
+        (pd.DataFrame({"number": [1j]}), "as Parquet: .*number"),
     ],
 )
 def test_a_value_that_would_change_is_refused(value, reason, tmp_path):
