@@ -12,7 +12,7 @@ from starlette.routing import Route
 from app.api.main import describe_app
 from app.api.routing import ApiRoute
 from engine.model.kinds import KINDS
-from tests.cluster.two_teams.setup import Document, Team
+from tests.cluster.two_teams.setup import FILE, Document, Team
 
 ROUTES = [route for route in describe_app().routes if isinstance(route, Route)]
 STREAM = "/api/v1/events"
@@ -44,6 +44,10 @@ def reads(team: Team) -> Iterator[tuple[Route, list[Request]]]:
         if "GET" in (route.methods or ()) and route.path_format not in SEPARATE:
             parameters = route.parameters if isinstance(route, ApiRoute) else ()
             queries = ["", *(f"?{name}={filters[name]}" for name in filters if name in parameters)]
+            if route.path_format.endswith(("/files/download", "/files/table")):
+                queries.append(f"?name={FILE}")
+            if route.path_format.endswith("/code/changes"):
+                queries.append("?from_version=1")
             paths = itertools.product(_paths(route, team), queries)
             yield route, [Request("GET", path + query) for path, query in paths]
 
@@ -83,6 +87,8 @@ def _paths(route: Route, team: Team) -> Iterator[str]:
     }
     if collection == "workflows":
         values["ref"] = [ids["workflow"]]
+    elif collection == "jobs" and ("/code" in path or path.endswith("/results")):
+        values["ref"] = [ids["command"]]
     elif collection in ("teams", "namespaces"):
         values["ref"] = [team.name]
     elif collection in ("users", "keys"):

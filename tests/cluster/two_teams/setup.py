@@ -6,16 +6,20 @@ other has a canary as its name, which no outsider sends, so that no error messag
 
 from __future__ import annotations
 
+import hashlib
+import io
 import itertools
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
 import httpx
 
+from engine.core.version import VERSION
+from engine.files.code_archive import NewMember, write_archive
 from engine.model.kinds import KINDS
 from tests.cluster.two_teams.canaries import Canaries, MockServer
 from tests.cluster.two_teams.users import User
@@ -28,6 +32,7 @@ from tests.kit.servers.clouds import Clouds
 Document = dict[str, Any]
 
 ROLES = ("viewer", "developer", "operator", "admin")
+FILE = "orders.csv"
 LABELS = {"pool": "shared"}
 """The workers of both teams have the same labels."""
 CONFIG = {
@@ -190,6 +195,11 @@ class Team:
 
         wait_for(is_ready, what=f"the plugin {name} is compiled")
 
+    def _upload_code(self) -> str:
+        archive = io.BytesIO()
+        write_archive(archive, [NewMember("main.sh", self.canary("code").encode())])
+        return upload(self._root, f"code/{self.name}", archive.getvalue())
+
     def _jobs(self) -> dict[str, Document]:
         canary = self.canary
         webhook = {
@@ -217,7 +227,9 @@ class Team:
             "failing": self.job(canary("failing"), "/fail"),
             "waiting": self.job(canary("waiting"), **locked),
             "command": self.job(
-                canary("command"), dispatch={"type": "command", "command": command}
+                canary("command"),
+                dispatch={"type": "command", "command": command},
+                code={"digest": self._upload_code()},
             ),
             "workflow": self.job(
                 canary("workflow"),
@@ -240,9 +252,20 @@ class Team:
         for purpose in ("job", "failing", "command", "workflow"):
             self._remember(f"{purpose}_run", user.start(ids[purpose]))
         assert user.wait_for_run(ids["job_run"])["status"] == "success"
-        self.worker.call("PUT", f"workers/{self.name}", {"session": self.name, "labels": LABELS})
+        self.worker.call(
+            "PUT",
+            f"workers/{self.name}",
+            {"session": self.name, "labels": LABELS, "version": VERSION},
+        )
         (order,) = self.claim()
-        self.report(order, canary("output"))
+        table = f"{canary('column')}\n{canary('cell')}\n".encode()
+        attempt = f"workers/{self.name}/attempts/{order['execution_id']}/1/content"
+        file = {
+            "name": FILE,
+            "size_bytes": len(table),
+            "digest": upload(self.worker, attempt, table),
+        }
+        self.report(order, canary("output"), files=[file])
         wait_for(lambda: "waiting" in json.dumps(user.get(self.workflow_run)["node_states"]))
         self._remember("waiting_run", user.start(ids["waiting"]))
         self._remember("open_command_run", user.start(ids["command"]))
@@ -299,9 +322,11 @@ class Team:
         self._turn = handed["turn"]
         return list(handed["orders"])
 
-    def report(self, order: Document, output: str, by: User | None = None) -> bool:
+    def report(
+        self, order: Document, output: str, by: User | None = None, files: Sequence[Document] = ()
+    ) -> bool:
         """Report a command's end as the team's worker, and return whether it was accepted."""
-        ran = {"began": True, "exit_status": 0, "output": output}
+        ran = {"began": True, "exit_status": 0, "output": output, "report": {"files": files}}
         ended = {"execution_id": order["execution_id"], "attempt": 1, "took_us": 1, "ran": ran}
         return not (by or self.worker).post(f"workers/{self.name}/report", {"ended": [ended]})[
             "late"
@@ -322,6 +347,13 @@ class Team:
     def _remember(self, purpose: str, identity: str) -> None:
         self.ids[purpose] = identity
         self.canary.readable.add(identity)
+
+
+def upload(user: User, path: str, content: bytes) -> str:
+    """Send code or a file, and return its hash."""
+    digest = hashlib.sha256(content).hexdigest()
+    user.call("PUT", f"{path}/{digest}?size={len(content)}", content)
+    return digest
 
 
 @contextmanager
