@@ -77,7 +77,7 @@ async def _code_of(request: Request, ref: str, version: int | None) -> _VersionC
 async def _existing_code(request: Request, ref: str, version: int | None) -> _VersionCode:
     if code := await _code_of(request, ref, version):
         return code
-    raise Refusal("NOT_FOUND", f"{ref} has no code; write code: . in its document, and apply that")
+    raise Refusal("NOT_FOUND", "the job has no code; write code: . in its document, and apply that")
 
 
 @router.put("/code/{namespace}/{digest}", responses=errors(400, 409), openapi_extra=PIECE_BODY)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.kit.cluster import HTTP
+from tests.kit.cluster import HTTP, PATIENCE_S
 from tests.kit.projects import nodes_with_commands
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -12,6 +12,7 @@ ADMIN_KEY = "chr_" + "a" * 40
 
 def test_a_team_reads_only_its_own_files(tmp_path, monkeypatch):
     monkeypatch.setitem(HTTP.headers, "Authorization", f"Bearer {ADMIN_KEY}")
+    monkeypatch.setattr(HTTP, "timeout", PATIENCE_S)  # the first query starts a process
     auth = {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]}
     with nodes_with_commands(tmp_path, 1, auth=auth) as nodes:
         node = nodes.leader()

@@ -6,7 +6,7 @@ import pytest
 
 from app.features.sql.streaming import NOTICE_HEADER
 from tests.features.files.test_cluster import day, job, workflow
-from tests.kit.cluster import HTTP, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, wait_for
 from tests.kit.projects import Project, nodes_with_commands
 
 pytestmark = [pytest.mark.analytics, pytest.mark.cluster, pytest.mark.slow]
@@ -30,7 +30,7 @@ def project(node, tmp_path):
 
 
 def sql(node, text):
-    response = HTTP.post(f"{node.url}/api/v1/sql", json={"sql": text})
+    response = HTTP.post(f"{node.url}/api/v1/sql", json={"sql": text}, timeout=PATIENCE_S)
     return response.json()["data"]["rows"] if response.is_success else response.text
 
 
@@ -56,12 +56,18 @@ def test_sql_reads_the_current_result_of_each_day(project, node):
     notice = node.request("POST", "/api/v1/sql", json={"sql": by_day})["notice"]
     assert notice == f"sales has no successful run with orders-*.csv for {day(2)}"
     streamed = HTTP.post(
-        f"{node.url}/api/v1/sql", json={"sql": by_day}, headers={"Accept": "text/csv"}
+        f"{node.url}/api/v1/sql",
+        json={"sql": by_day},
+        headers={"Accept": "text/csv"},
+        timeout=PATIENCE_S,
     )
     assert streamed.headers[NOTICE_HEADER] == notice
     project.write({"query.yaml": json.dumps({"kind": "query", "name": "days", "sql": by_day})})
     project.ctl("apply", "-f", project.folder / "query.yaml")
-    assert notice in HTTP.get(f"{node.url}/api/v1/reports/default/days?format=html").text
+    assert (
+        notice
+        in HTTP.get(f"{node.url}/api/v1/reports/default/days?format=html", timeout=PATIENCE_S).text
+    )
     assert "121118.78" in project.ctl("sql", "SELECT 121118.78::DOUBLE AS total").stdout
     printed = project.ctl("run", "files", "sales", f"orders-{day(4)}.csv", "--date", day(4))
     assert printed.stdout == "id,amount\n1,10\n"
