@@ -21,6 +21,7 @@ from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.runs.context import Trigger
 from engine.model.runs.reason import Reason
+from engine.model.runs.stack import is_hidden
 from engine.model.runs.work import WorkRecord
 
 
@@ -107,6 +108,8 @@ def files_named(
     exact, in_steps = list[tuple[Result, RunFile]](), list[tuple[Result, RunFile]]()
     for found in files_of(history, {run: run for run in by_run}, suffix):
         run, _, path = found.path.partition("/")
+        if is_hidden(found.file.name):
+            continue
         if matches_pattern(path, pattern):
             exact.append((by_run[run], found._replace(path=path)))
         elif matches_pattern(found.file.name, pattern):

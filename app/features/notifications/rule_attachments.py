@@ -18,6 +18,7 @@ from engine.model.kinds import ValidatedResource
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE, SCHEMES
 from engine.model.kinds.rule import RuleSpec
 from engine.model.resource import key_of
+from engine.model.runs.stack import is_hidden
 from engine.state.view import View
 
 HISTORY_WAIT_S: Final = 8.0
@@ -62,7 +63,7 @@ def attachments_of(
     attachments, resource = Attachments(node), node.view.resource(channel)
     if not node.history.wait_for(node.view.applied_index, HISTORY_WAIT_S):
         raise NotReady("the history is behind, so the files of the run are unknown")
-    files = files_of(node.history, {"": run})
+    files = [each for each in files_of(node.history, {"": run}) if not is_hidden(each.file.name)]
     can_carry = resource is not None and carries_files(resource.body.get("where", ""))
     for rule in rules:
         readable = {*rule.spec.reads(rule.namespace)}  # its author may read these

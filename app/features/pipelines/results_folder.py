@@ -11,6 +11,7 @@ from app.cli.output import cell, duration_words
 from app.cli.session import print_notice, print_warning
 from app.features.pipelines.local_machine import LocalCommand, LocalResult, run_here
 from engine.core.english import abridged_list
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.runs.stack import is_hidden
 
 NAMES_SHOWN: Final = 5
@@ -26,9 +27,18 @@ def results_root(project: Path, chosen: Path | None) -> Path:
 
 
 def emptied(folder: Path) -> Path:
-    """Remove the results of an earlier local run of the same job and date."""
+    """Remove the results of an earlier local run of the same job and date.
+
+    Raises:
+        InvalidDocument: the folder has files that no local run has left.
+    """
+    marker = folder.with_name(f".{folder.name}.local-run")
+    if folder.is_dir() and any(folder.iterdir()) and not marker.exists():
+        reason = f"{folder} has files that would be replaced"
+        raise InvalidDocument([Problem("--to", reason, "move them, or choose another folder")])
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
+    marker.touch()
     return folder
 
 

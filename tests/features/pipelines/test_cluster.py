@@ -115,6 +115,10 @@ def test_try_runs_a_document_of_commands_in_order(tmp_path, ctl):
     write_files(tmp_path, {"p/jobs.json": json.dumps([report, extract]), "p/extract.sh": script})
     status, output = ctl("try", "p/jobs.json", "--date", "2027-01-01")
     assert (status, "orders of 2027-01-01 at 2027-01-02T02:00:00" in output) == (0, True), output
+    assert ctl("try", "p/jobs.json", "--date", "2027-01-01")[0] == 0
+    write_files(tmp_path, {"data/extract/2027-01-01/mine": ""})
+    status, output = ctl("try", "p/jobs.json", "--date", "2027-01-01", "--to", "data")
+    assert (status, (tmp_path / "data/extract/2027-01-01/mine").exists()) == (2, True), output
     status, output = ctl("try", "p/jobs.json", "--input", "status=7")
     assert (status, "(exit status 7)" in output) == (1, True), output
     write_files(
