@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import re
 import socket
 import sys
@@ -293,3 +294,30 @@ def test_a_function_reports_its_whole_log_its_outputs_and_its_traceback(
     assert (run["metrics"], run["warnings"]) == ({"rows": 0}, ["the source is empty"])
     log = chronos.http.get(f"{chronos.nodes[0]}/api/v1/executions/{run['id']}/logs/download").text
     assert log.splitlines()[: len(lines) + 1] == [*lines, "Traceback (most recent call last):"]
+
+
+@pytest.mark.parametrize("has_outputs", [False, True])
+@pytest.mark.parametrize("patience_s", [0, PATIENCE_S])
+def test_records_of_logging_reach_the_log_but_not_the_result(
+    chronos: Client,
+    address: socket.socket,
+    billing: Service,
+    monkeypatch: pytest.MonkeyPatch,
+    patience_s: float,
+    has_outputs: bool,
+) -> None:
+    monkeypatch.setattr("chronos_client.asgi.PATIENCE_S", patience_s)
+
+    @billing.job(schedule="@yearly", success_condition="response.json.rows == 3")
+    def count(run: Run) -> dict[str, int]:
+        logging.getLogger("shop").warning("%d rows are late", 2)
+        if has_outputs:
+            run.output("rows", 3)
+        return {"rows": 3}
+
+    with asgi(ChronosMiddleware(FastAPI(), billing), address):
+        billing.register()
+        run = chronos.jobs.trigger("default/count", wait="60s")
+    assert run["status"] == "success"
+    log = chronos.http.get(f"{chronos.nodes[0]}/api/v1/executions/{run['id']}/logs/download").text
+    assert log.splitlines() == ["WARNING shop: 2 rows are late", '{"rows": 3}']

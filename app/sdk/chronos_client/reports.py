@@ -168,7 +168,7 @@ class Reports:
     ) -> dict[str, Any]:
         """Return the report of a run's result, after sending the log if that does not fit in it."""
         output = "\n".join(filter(None, (*pieces, outcome.output)))
-        if not _fits(output):
+        if run.has_records or not _fits(output):  # later steps may read the output
             self._send_log(run, pieces, timeout_s)
             output = outcome.output if _fits(outcome.output) else outcome.output[-SAID_MAX:]
         document = {"status": "success" if outcome.is_success else "failed", "output": output}

@@ -6,7 +6,7 @@ import asyncio
 import json
 import threading
 import traceback
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, dataclass
@@ -15,6 +15,7 @@ from numbers import Number
 from types import TracebackType
 from typing import Any, Final, NamedTuple, Protocol
 
+from .log_records import RecordText, observe_records
 from .memory import Answer, Memory
 
 RESPONSE_KEPT: Final = 4096
@@ -32,6 +33,12 @@ def current_run() -> Run:
     if run is None:
         raise LookupError("there is no current run: this code was not called by Chronos")
     return run
+
+
+def _log_for_records() -> Callable[[str], None] | None:
+    """Return the function that adds a record to the current run's log, if that is still open."""
+    run = _CURRENT.get()
+    return run.log if run and run.is_entered and not (run.outcome or run.is_over) else None
 
 
 @dataclass(frozen=True)
@@ -85,7 +92,7 @@ class Run:
     """One run of a job.
 
     `with run:` keeps the run alive and finishes it when the block exits. If the block raises an
-    exception, the run fails.
+    exception, the run fails. The records that the block emits with `logging` are added to its log.
 
     Attributes:
         id: the run ID. It is the same for all attempts, so it can be used to deduplicate side
@@ -97,6 +104,8 @@ class Run:
             out.
         is_elsewhere: whether an earlier request is executing the run, so that this object only
             reports its result.
+        is_entered: whether the `with` block has begun.
+        has_records: whether the log has lines from `logging`.
         outputs: the values given to `output`, as text.
         warnings: the texts given to `warn`.
         traceback: that of the exception that failed the run, which is also in its log.
@@ -113,6 +122,8 @@ class Run:
         self._memory = memory
         self._reports = reports
         self.is_elsewhere = False
+        self.is_entered = False
+        self.has_records = False
         self.outputs: dict[str, str] = {}
         self.warnings: list[str] = []
         self.traceback = ""
@@ -139,6 +150,7 @@ class Run:
         """Append a line to the run's log."""
         with self._lock:
             self._said.append((text, False))
+            self.has_records |= isinstance(text, RecordText)
 
     def output(self, name: str, value: object) -> None:
         """Report a value that later workflow steps can read. A number is also a metric."""
@@ -182,21 +194,27 @@ class Run:
         """Return the HTTP response for Chronos: the run's result, or 202 if it is running.
 
         After a 202 response, the result is reported in the background. Outputs, warnings,
-        tracebacks and long logs do not fit in a response, so this first waits to report them.
+        tracebacks, records and long logs are not in the response, so this first reports them.
         """
         outcome = self.outcome
         if outcome is None:
             self._reports.follow(self)  # safe even if the run has just ended
             return Answer(202)
         lines, status = self.take(), 200 if outcome.is_success else 500
-        logged = [line for line in lines if line != self.traceback]
+        logged = [*filter(None, self.own_lines(lines))]
         body = "\n".join(filter(None, (*logged, outcome.error or outcome.output)))
         is_long = bool(logged) and len(body.encode(errors="replace")) > RESPONSE_KEPT
         if self.outputs or self.warnings:
             self._reports.complete_now(self, lines, outcome, status)
-        elif is_long or self.traceback:  # the response stays the result, which plugins may check
+        elif is_long or self.traceback or self.has_records:
+            # The response stays the result, which plugins may check.
             self._reports.log_now(self, [*lines, *filter(None, [outcome.output])])
         return Answer(status, body)
+
+    def own_lines(self, lines: Sequence[str]) -> tuple[str, ...]:
+        """Return those lines that the function has written with `log` and `progress`."""
+        own = (line for line in lines if not isinstance(line, RecordText))
+        return tuple(line for line in own if not self.traceback or line != self.traceback)
 
     def look(self) -> None:
         """Check the shared store for the result of a run that another request is executing."""
@@ -229,6 +247,8 @@ class Run:
             _CURRENT.reset(token)
 
     def __enter__(self) -> Run:
+        observe_records(_log_for_records)
+        self.is_entered = True
         self._inside = self.current()
         self._inside.__enter__()
         return self

@@ -109,7 +109,7 @@ class Clock:
         self._service.do(function, run).result()
         assert run.outcome is not None
         started_at = datetime.fromisoformat(due["at"])
-        said = tuple(line for line in run.take() if not run.traceback or line != run.traceback)
+        said = run.own_lines(run.take())
         return Ran(name, started_at, call.attempt, run.outcome.output, run.outcome.error, said)
 
     def _ask(self, question: dict[str, Any]) -> dict[str, Any]:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
 import json
+import logging
+import subprocess
 import sys
+import threading
 import time
 from base64 import b64encode
 from pathlib import Path
@@ -26,7 +30,7 @@ from chronos_client.stores import FileStore, MemoryStore, Store
 from chronos_client.wsgi import ChronosMiddleware
 from engine.core.clock import SECOND_US
 from engine.dispatch.credentials.signing import webhook_lines
-from tests.kit.cluster import wait_for
+from tests.kit.cluster import ROOT, wait_for
 from tests.kit.django_settings import django_settings
 
 OWNER = Ed25519PrivateKey.generate()
@@ -246,3 +250,61 @@ def test_an_older_node_still_gets_the_result(is_followed: bool) -> None:
         assert wait_for(lambda: accepted) == [{"status": "success", "output": "paid"}]
     else:
         assert (run.answer()[:2], accepted) == ((200, "paid"), [])
+
+
+@pytest.mark.parametrize("name", ["in-threads", "in-one-loop"])
+async def test_concurrent_runs_get_only_their_own_records(name: str) -> None:
+    service, log = Service("bank", key=SECRET), logging.getLogger("bank")
+    both_running = threading.Barrier(2, timeout=60)
+
+    @service.job(schedule="@daily")
+    def in_threads(run: Run) -> None:
+        both_running.wait()
+        log.warning("paying %s", run.id)
+        both_running.wait()
+
+    @service.job(schedule="@daily")
+    async def in_one_loop(run: Run) -> None:
+        await asyncio.to_thread(both_running.wait)
+        log.warning("paying %s", run.id)
+        await asyncio.to_thread(both_running.wait)
+
+    runs: list[Any] = [service.receive(f"/chronos/{name}", signed(id_), b"") for id_ in "ab"]
+    work = [service.do(service.functions[name], run, asyncio.get_running_loop()) for run in runs]
+    log.warning("outside of any run")
+    await asyncio.gather(*map(asyncio.wrap_future, work))
+    assert [run.take() for run in runs] == [(f"WARNING bank: paying {id_}",) for id_ in "ab"]
+
+
+def test_records_follow_the_loggers_level_and_filters() -> None:
+    log = logging.Logger("bank", logging.INFO)  # apart from pytest's handlers
+    log.addHandler(logging.NullHandler())
+    log.addFilter(lambda record: "password" not in record.msg)
+    run = Service("bank", key=SECRET).receive("/own", signed(), b"")
+    assert isinstance(run, Run)
+    with run:
+        log.debug("a detail")
+        log.info("the password")
+        log.info("%d rows", "no number")
+        log.error("no line", exc_info=OSError("busy"))
+        run.finish()
+        log.info("too late")
+    wrong_format, error = run.take()
+    assert wrong_format.startswith("INFO bank: cannot format a message")
+    assert error == "ERROR bank: no line\nOSError: busy"
+
+
+def test_a_run_leaves_the_applications_logging_as_it_is() -> None:
+    script = f"""
+import logging
+from chronos_client import Service
+with Service("bank", key={SECRET!r}).receive("/own", {signed()!r}, b""):
+    logging.getLogger("bank").warning("without handlers")
+    logging.basicConfig(format="configured: %(message)s")
+    logging.warning("with a handler")
+"""
+    folder = ROOT / "app" / "sdk"
+    done = subprocess.run(
+        [sys.executable, "-c", script], cwd=folder, capture_output=True, check=True
+    )
+    assert done.stderr == b"without handlers\nconfigured: with a handler\n"
