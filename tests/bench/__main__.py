@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import chain
 
 from tests.bench.add import batch_creation
@@ -45,6 +46,8 @@ from tests.bench.logs import logs
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
 from tests.bench.notifications import notification_latency
+from tests.bench.pipeline_tools import TOOLS
+from tests.bench.pipelines import pipelines
 from tests.bench.plugin_examples import plugin_examples
 from tests.bench.plugins import plugins
 from tests.bench.questions import questions
@@ -62,6 +65,8 @@ from tests.bench.webhooks import webhooks
 from tests.bench.workers import workers
 from tests.bench.workflows import workflows
 
+SINGLE_TOOLS = {f"pipelines-{tool}": partial(pipelines, [tool]) for tool in TOOLS}
+"""The parts of `pipelines`, which run only when they are named."""
 BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "cron": lambda _quick: next_fires(),
     "claims": lambda quick: claims(1.5 if quick else 4.0),
@@ -78,6 +83,8 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
         if quick
         else compare_with_airflow(1_000, 10_000, 50, 100)
     ),
+    "pipelines": partial(pipelines, TOOLS),
+    **SINGLE_TOOLS,
     "guards": lambda quick: guards(300, 5, 1) if quick else guards(1_000, 4, 5),
     "anomalies": lambda _quick: anomalies(held_out=True),
     "anomalies-tuning": lambda _quick: anomalies(held_out=False),
@@ -145,6 +152,7 @@ SLOW = {
     "logs",
     "memory",
     "notebooks",
+    "pipelines",
     "reads",
     "plugin-examples",
     "recommendations",
@@ -177,7 +185,7 @@ def main(arguments: list[str]) -> int:
     unavailable |= dict.fromkeys(
         ("recommendations", "recommendations-tuning"), not JOB_HISTORIES.exists()
     )
-    able = [name for name in BENCHES if not unavailable.get(name)]
+    able = [name for name in BENCHES if not unavailable.get(name) and name not in SINGLE_TOOLS]
     names = options.names or [n for n in able if not (options.quick and n in SLOW)]
     sys.stdout.write("| what | figure | command |\n| --- | ---: | --- |\n")
     for name in names:
