@@ -37,12 +37,13 @@ from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.findings import RecordFindings
-from engine.state.messages.imports import ExecutionsImported
+from engine.state.messages.imports import ExecutionsImported, WorkflowRunsImported
 from engine.state.messages.time import TimeSetBack
 from engine.state.rules.findings import ANOMALY_RETENTION_US, FINDINGS_MAX
 
 WORKER_FUNCTION: Final = "app.features.anomalies.analyst_worker:look"
-RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported, FiresSkipped})
+IMPORT_EVENTS: Final = frozenset({ExecutionsImported, WorkflowRunsImported})
+RUN_END_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, *IMPORT_EVENTS})
 REWRITING_EVENTS: Final = frozenset({PersonErased, TimeSetBack})
 """These change stored runs, so the subprocess is restarted to drop the copies that it caches."""
 FIRST_AFTER_S: Final = 5.0
@@ -103,7 +104,7 @@ class AnomalyMonitor:
         """Record whether a committed log entry finished or changed any runs. Thread-safe."""
         if not RUN_END_EVENTS.isdisjoint(committed.event_types):
             self._last_run_index, self._has_new_runs = committed.index, True
-        if ExecutionsImported in committed.event_types:
+        if not IMPORT_EVENTS.isdisjoint(committed.event_types):
             self._imported_index = committed.index
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
             self._is_cache_stale = True

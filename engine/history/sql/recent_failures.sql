@@ -20,7 +20,7 @@ FROM executions LEFT JOIN (
     SELECT execution_id AS id, experiment FROM injections WHERE attempt IS NULL AND effect = 'failure'
 ) USING (id)
 WHERE recorded_at >= make_timestamp($since) AND raft_index > $after AND raft_index <= $through
-    AND job_version > 0 AND {outcome} IN ('failed', 'missed')
+    AND job_version > 0 AND NOT starts_with(node_id, 'import:') AND {outcome} IN ('failed', 'missed')
 QUALIFY row_number() OVER (
     PARTITION BY job_id, {outcome}, trigger, experiment IS NULL ORDER BY raft_index DESC, raft_pos DESC
 ) = 1

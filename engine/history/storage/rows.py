@@ -6,7 +6,7 @@ number or the node's own name; every value comes from the event.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from msgspec import UNSET
@@ -59,7 +59,7 @@ from engine.state.messages.executions import (
     RunPrepared,
 )
 from engine.state.messages.findings import FindingChanged
-from engine.state.messages.imports import ExecutionsImported
+from engine.state.messages.imports import ExecutionsImported, WorkflowRunsImported
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
@@ -119,9 +119,20 @@ def empty_rows() -> Rows:
     return {table.name: [] for table in STORED}
 
 
+def _recorded_events(committed: Committed) -> Sequence[Event]:
+    """Return the events of a log entry, with those of imported workflow runs unwrapped."""
+    if WorkflowRunsImported not in committed.event_types:
+        return committed.events
+    return [
+        inner
+        for event in committed.events
+        for inner in (event.ends if isinstance(event, WorkflowRunsImported) else (event,))
+    ]
+
+
 def estimate_row_count(committed: Committed) -> int:
     """Estimate how many history rows a log entry produces, without building them; 0 if none."""
-    kinds = list(map(type, committed.events))
+    kinds = list(map(type, _recorded_events(committed)))
     count = sum(map(_ONE_ROW.__contains__, kinds)) + is_audited(committed)
     if ExecutionsImported in kinds:
         count += sum(
@@ -162,7 +173,7 @@ def project(committed: Committed, rows: Rows) -> int:
     """Append the history rows of one log entry to `rows`, and return how many were added."""
     head = (committed.index, committed.at)
     count = 0
-    events, first_run = committed.events, len(rows["executions"])
+    events, first_run = _recorded_events(committed), len(rows["executions"])
     for index, event in enumerate(events):
         if type(event) is AttemptEnded:
             follows = events[index + 1] if index + 1 < len(events) else None

@@ -10,10 +10,11 @@ from msgspec import UNSET, UnsetType
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
-from engine.model.runs.execution import Status, Trigger
+from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
 from engine.model.runs.report import AttemptReport
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
+from engine.state.messages.executions import AttemptEnded, ExecutionEnded
 
 
 class ImportedJob(NamedTuple):
@@ -81,6 +82,45 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
     def to_document(self, reading: EventContext) -> Document:
         description = f"{len(self.runs)} executions under {self.label}"
         return reading.with_actor("imported", description)
+
+
+class RecordedRun(NamedTuple):
+    """A run of a workflow or of one of its inline steps, with the result of its only attempt."""
+
+    execution: Execution
+    result: AttemptResult
+
+
+class ImportWorkflowRuns(Command, frozen=True, kw_only=True):
+    """Record past runs of a workflow's current `version`, with their steps, under `label`.
+
+    Each run follows its steps in `runs`. Those that are not later than the workflow's latest run
+    are ignored, so none is recorded twice. Only the demo proposes this: it names files by their
+    hashes, which a user's request must not do.
+    """
+
+    ABOUT = "label"
+    LEVEL = 7
+    FEATURE = "the demo's pipeline"
+    NEEDS = "execution:create"
+    JOB = "job_id"
+
+    label: str
+    job_id: JobId
+    version: int
+    runs: tuple[RecordedRun, ...]
+
+
+class WorkflowRunsImported(Event, frozen=True, kw_only=True):
+    """Past runs of a workflow were recorded.
+
+    `ends` has the events of real runs, so that the history gets the same rows. They are wrapped in
+    this event, because they must start no alert, trigger or subscription.
+    """
+
+    label: str
+    index: int
+    ends: tuple[AttemptEnded | ExecutionEnded, ...]
 
 
 class DeleteHistory(Command, frozen=True, kw_only=True):

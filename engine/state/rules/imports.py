@@ -12,16 +12,25 @@ from typing import Final
 
 from engine.core import limits
 from engine.core.ids import Instant
-from engine.model.runs.execution import Status
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, Status
+from engine.model.workflows.workflow import step_job
 from engine.state.messages import Accepted, Rejected
+from engine.state.messages.executions import AttemptEnded, ExecutionEnded
 from engine.state.messages.imports import (
     DeleteHistory,
     ExecutionsImported,
     ImportDeleted,
     ImportedRun,
     ImportExecutions,
+    ImportWorkflowRuns,
     PruneHistory,
+    RecordedRun,
+    WorkflowRunsImported,
 )
+from engine.state.outcomes import record_end
+from engine.state.rules.endings import end_execution
+from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import IMPORT_LABELS_MAX, State
 
@@ -66,6 +75,52 @@ def _is_storable(run: ImportedRun, jobs: int) -> bool:
     )
 
 
+@decides(ImportWorkflowRuns)
+def import_workflow_runs(state: State, command: ImportWorkflowRuns, context: Context) -> Decision:
+    """Record the runs that are later than the workflow's latest one, and return their number."""
+    workflow = state.jobs.get(command.job_id)
+    if workflow is None:
+        return job_not_found(command.job_id)
+    if workflow.version != command.version:
+        message = f"the job is at version {workflow.version}, not {command.version}"
+        return Rejected(code="CONFLICT", message=message, field="version", hint="try again")
+    last = state.last_runs.get(workflow.id)
+    runs = [
+        run for run in command.runs if not last or run.execution.scheduled_us > last.scheduled_us
+    ]
+    ends: list[AttemptEnded | ExecutionEnded] = []
+    for run in runs:
+        part = run.execution.part
+        job = step_job(workflow, part.node) if part else workflow
+        if job is None or job.id != run.execution.job_id:
+            message = f"{run.execution.id} is not a run of the workflow or of one of its steps"
+            return Rejected(code="VALIDATION_ERROR", message=message, field="runs")
+        ends += _end_events(job, run)
+    if ends:
+        yield WorkflowRunsImported(label=command.label, index=context.index, ends=tuple(ends))
+    return Accepted(value=len(runs))
+
+
+def _end_events(job: Job, run: RecordedRun) -> tuple[AttemptEnded, ExecutionEnded]:
+    execution, result = run
+    status, reason = Status.SUCCESS, ""
+    if result.outcome is not AttemptOutcome.SUCCESS:
+        status, reason = Status.FAILED, f"its attempt failed, the last with: {result.error}"
+    return (
+        AttemptEnded(execution=execution, job=job, result=result),
+        end_execution(job, execution, status, reason, result.finished_us, result),
+    )
+
+
+@evolves(WorkflowRunsImported)
+def workflow_runs_imported(state: State, event: WorkflowRunsImported) -> None:
+    """Update the workflow's latest run and its health, as the runs themselves would have."""
+    for end in event.ends:
+        if isinstance(end, ExecutionEnded) and end.execution.part is None:
+            record_end(state, end, is_injected=False)
+    runs_imported(state, event)
+
+
 @decides(DeleteHistory)
 def delete_history(state: State, command: DeleteHistory, context: Context) -> Decision:
     """Accept a request to delete history. Its result is the audit record that nodes act on."""
@@ -88,7 +143,9 @@ def prune_history(state: State, command: PruneHistory, context: Context) -> Deci
 
 @evolves(ImportDeleted)
 @evolves(ExecutionsImported)
-def runs_imported(state: State, event: ExecutionsImported | ImportDeleted) -> None:
+def runs_imported(
+    state: State, event: ExecutionsImported | WorkflowRunsImported | ImportDeleted
+) -> None:
     """Store the log index of the latest import or deletion of runs under a label.
 
     Beyond the limit, the least recently used label is dropped, and `imports_floor` takes its place.

@@ -4,12 +4,19 @@ import pytest
 from msgspec.structs import replace
 
 from engine.core.ids import imported_execution_id, imported_job_id
-from engine.model.runs.execution import Status
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.messages import Committed
-from engine.state.messages.imports import ExecutionsImported, ImportedRun, ImportExecutions
+from engine.state.messages.imports import (
+    ExecutionsImported,
+    ImportedRun,
+    ImportExecutions,
+    ImportWorkflowRuns,
+    RecordedRun,
+)
 from engine.state.state import IMPORT_LABELS_MAX
+from tests.kit.flows import Flows
 from tests.kit.imported_runs import batch, run
 from tests.kit.jobs import SECOND, Log
 
@@ -97,3 +104,38 @@ def test_ids_depend_on_the_label_job_and_time() -> None:
     }
     assert len(names) == 16
     assert imported_job_id("a", "n", "j") != imported_job_id("b", "n", "j")
+
+
+def past_runs(
+    *fire_times: int, job_id: str = "job_nightly", version: int = 1
+) -> ImportWorkflowRuns:
+    runs = (
+        RecordedRun(
+            Execution(
+                id=f"exe_{at}",
+                job_id=job_id,
+                job_version=version,
+                trigger=Trigger.SCHEDULE,
+                scheduled_us=at,
+                status=Status.RUNNING,
+            ),
+            AttemptResult(
+                execution_id=f"exe_{at}",
+                attempt=1,
+                outcome=AttemptOutcome.SUCCESS,
+                started_us=at,
+                finished_us=at,
+            ),
+        )
+        for at in fire_times
+    )
+    return ImportWorkflowRuns(label="a", job_id="job_nightly", version=version, runs=tuple(runs))
+
+
+def test_past_runs_of_a_workflow_are_recorded_once_and_only_for_its_current_version() -> None:
+    log = Flows()
+    assert log.refused(past_runs(1)).code == "NOT_FOUND"
+    log.workflow({"load": {"type": "http", "config": {"url": "https://target.test/"}}})
+    assert log.refused(past_runs(1, version=2)).code == "CONFLICT"
+    assert log.refused(past_runs(1, job_id="job_other")).code == "VALIDATION_ERROR"
+    assert [log.ok(past_runs(*times)) for times in ((1, 2), (1, 2), (2, 3))] == [2, 0, 1]
