@@ -47,6 +47,8 @@ def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, str,
         failed = console.client.jobs.list_executions(job_id, status=["failed"], limit=1).first()
         for run in failed["executions"]:
             yield "See why the backup failed", "execution", {"id": run["id"]}
+    if job_id := job_ids.get("pipeline"):
+        yield "Debug a pipeline", "job", {"id": job_id}
     if job_id := job_ids.get("workflow"):
         yield "Approve a workflow run", "job", {"id": job_id}
     yield "Apply a recommendation", "schedules", {}

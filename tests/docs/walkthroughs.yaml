@@ -34,6 +34,20 @@ getting-started/migrate-from-crontab:
     login: &journey tests/features/imports/test_adoption_cluster.py runs these commands
     cron adopt: *journey
     cron restore: *journey
+getting-started/pipeline-tutorial:
+  # tests/features/demo checks that the page shows these files. Without a package index, they use the packages of the tests.
+  setup: |
+    mkdir sales && cp "$TEST_DATA"/../../data/demo/sales/{sales,revenue,feed}.py sales
+    sed -i -e "1i import site; site.addsitedir('$(python -c 'import site; print(site.getsitepackages()[0])')')" -e '/^# /d' sales/sales.py
+  settings: {dispatcher: {commands: {modes: [host]}}}
+  replace:
+    "chronosctl repair sales --date 2026-12-31": chronosctl repair sales --date 2026-12-31 --yes
+  before:
+    repair: |
+      sed -i 's/feed.download(day)/&.rename(columns={"total": "amount"})/' sales/sales.py
+      chronosctl apply -f sales/sales.py
+  exits_with_1: [job run sales --date 2026-12-31]
+  prints: ["KeyError: 'Column not found: amount'", 1 succeeded]
 getting-started/tutorial:
   settings: {dispatcher: {commands: {modes: [host]}}}
   replace: {--downstream: --downstream --yes}

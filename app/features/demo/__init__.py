@@ -4,8 +4,8 @@ from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
     requires=(
-        *("backfills", "calendars", "heartbeats", "history", "imports", "notifications", "pauses"),
-        *("templates", "triggers", "workflows"),
+        *("backfills", "calendars", "files", "heartbeats", "history", "imports", "notifications"),
+        *("pauses", "templates", "triggers", "workflows"),
     ),
     routes=(
         Routes("api:router", under=("/api/v1/demo",)),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -18,7 +19,8 @@ from app.features.demo.company import TEMPLATE_NAMESPACE, Company, read_company
 from app.features.demo.company_activity import BACKUP, CompanyActivity
 from app.features.demo.history import import_history, with_load_reports
 from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
-from app.features.demo.schemas import DemoLoaded
+from app.features.demo.sales_loader import SalesLoader
+from app.features.demo.schemas import DemoHistory, DemoLoaded
 from app.features.templates.writes import TemplateWrites
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
@@ -70,6 +72,8 @@ class CompanyLoader:
         await self._gate.proposer.barrier()
         now_us = services.clock.now_us()
         company = await run_in_threadpool(read_company, self._view, self._base_url, now_us)
+        sales = SalesLoader(services, self._actor, self._key, days)
+        company.jobs.extend(await sales.documents(now_us))
         jobs = [job for job in company.jobs if self._view.job(_full_name(job)) is None]
         resources = [item for item in company.resources if self._stored(item) is None]
         await self._validate(jobs, resources)
@@ -78,9 +82,26 @@ class CompanyLoader:
         await self._save(company, [item for item in resources if item["kind"] not in AFTER_JOBS])
         await self._save_calendars_and_template(company)
         if jobs:
+            await sales.store_first_code()
             await self._gate.jobs.create(jobs, **self._write("jobs"))
         await self._save(company, [item for item in resources if item["kind"] in AFTER_JOBS])
 
+        pipeline = asyncio.create_task(sales.record_nights())
+        try:
+            history = await self._load_history(company, days)
+            await pipeline
+        finally:
+            pipeline.cancel()
+        return {
+            "created": len(jobs),
+            "namespace": COMPANY_NAMESPACES[0],
+            "namespaces": list(COMPANY_NAMESPACES),
+            "history": history,
+        }
+
+    async def _load_history(self, company: Company, days: int) -> DemoHistory:
+        """Import the synthetic runs, and start the real ones."""
+        services = self._services
         job = demo_job(services, BACKUP)
         runs = await run_in_threadpool(
             company_history, company.history_namespaces, job.created_at, days
@@ -92,12 +113,7 @@ class CompanyLoader:
         await activity.start(last_backup)
         history = await import_history(services, job, runs, days, self._actor, self._key)
         await activity.finish()
-        return {
-            "created": len(jobs),
-            "namespace": COMPANY_NAMESPACES[0],
-            "namespaces": list(COMPANY_NAMESPACES),
-            "history": history,
-        }
+        return history
 
     async def _validate(self, jobs: list[Document], resources: list[Document]) -> None:
         """Check the documents, the caller's permissions and the policies, without writing."""

@@ -9,7 +9,7 @@ from analytics.demo import facts
 from analytics.demo.orders_load import LogLine, with_reports
 from app.features.demo.schemas import DemoHistory
 from app.features.imports.writes import ImportWrites, candidate_ids
-from engine.core.ids import sub_request_id
+from engine.core.ids import Instant, sub_request_id
 from engine.logs.frames import END, Mark, Stream, encode_frame
 from engine.logs.store import LogId
 
@@ -32,14 +32,13 @@ def with_load_reports(services: Services, job: Job, runs: list[FinishedRun]) -> 
         reported.append(run)
         log = LogId(candidate_ids(import_label(job), run)[0], 1)
         if lines and not store.size(log):
-            store.append(log, _log_file(run, lines))
+            store.append(log, log_file(lines, run.started_us or run.scheduled_us, run.completed_us))
     return [run for run in runs if run.name != facts.LOAD.name] + reported
 
 
-def _log_file(run: FinishedRun, lines: list[LogLine]) -> bytes:
+def log_file(lines: list[LogLine], started_us: Instant, completed_us: Instant) -> bytes:
     """Return a finished log whose lines are spread evenly over a run."""
-    started_us = run.started_us or run.scheduled_us
-    step_us = (run.completed_us - started_us) // len(lines)
+    step_us = (completed_us - started_us) // len(lines)
     text, marks = b"", []
     for number, line in enumerate(lines):
         text += line.text.encode()

@@ -44,7 +44,7 @@ def with_profiles(node: NodeContext, namespace: str, report: AttemptReport) -> A
                 profiled = _unread(file, f"it {limits.TABLE_PROFILES.reason}")
             files.append(profiled)
     metrics = report.metrics | {
-        name: rows for name, rows in _row_counts(files).items() if name not in report.metrics
+        name: rows for name, rows in row_counts(files).items() if name not in report.metrics
     }
     warnings = (
         f"the table {file.name} is not watched, because {file.table_problem}"
@@ -77,7 +77,7 @@ def _profiled(node: NodeContext, namespace: str, file: StoredFile) -> StoredFile
     return structs.replace(file, table=table)
 
 
-def _row_counts(files: list[StoredFile]) -> dict[str, float]:
+def row_counts(files: list[StoredFile]) -> dict[str, float]:
     """Return a metric for each table. Files for several dates add up, unless one was not read."""
     rows, unread = Counter[str](), set[str]()
     suffixes: dict[str, str | None] = {}

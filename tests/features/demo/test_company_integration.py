@@ -189,7 +189,7 @@ def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) 
         ERROR_LINE in cell[1] for cell in table_of(app, "attention").texts("Needs attention")
     )
     assert "fictional company" in unescaped_texts(app)
-    assert len([button for button in app.button if button.label[1:3] == "\\."]) == 5
+    assert len([button for button in app.button if button.label[1:3] == "\\."]) == 6
     press(app, "1\\. See why the backup failed")
     ((page, params),) = console.went
     assert page == "execution"
