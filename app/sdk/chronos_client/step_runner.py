@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import inspect
 import json
 import logging
@@ -157,6 +158,7 @@ def _without_own_frames(traceback: TracebackType | None) -> TracebackType | None
 
 
 if __name__ == "__main__":
+    gc.freeze()  # collections, above all those at exit, then skip what has been imported so far
     try:
         main(*sys.argv[1:])
     except Exception as failure:

@@ -10,9 +10,7 @@ import atexit
 import json
 import os
 import re
-import shutil
 import sys
-import tempfile
 from collections import Counter
 from collections.abc import Callable, Sequence
 from decimal import Decimal
@@ -175,6 +173,8 @@ class _Writer:
         path = source = value.resolve()
         if not source.is_relative_to(self._folder):
             path = self._new_file(value.stem or name, value.suffix)
+            import shutil  # few steps need it, and it would delay the start of all
+
             (shutil.copytree if source.is_dir() else shutil.copyfile)(source, path)
         empty = [os.path.relpath(each, path) for each, *inside in os.walk(path) if not any(inside)]
         return {"type": "path", "file": path, "empty": empty}
@@ -216,6 +216,9 @@ def _with_folders(path: Path, empty_folders: Sequence[str]) -> Path:
     """Return a stored path, or a copy that has the empty folders, which a run does not keep."""
     if not empty_folders:
         return path
+    import shutil
+    import tempfile
+
     copy = Path(tempfile.mkdtemp(), path.name)
     atexit.register(shutil.rmtree, copy.parent, ignore_errors=True)
     if path.exists():
