@@ -27,7 +27,7 @@ from tests.kit.cluster import wait_for
 
 ORDER_COUNT: Final = 10_000
 ROUNDS: Final = 3
-IDLE_S: Final = 15
+IDLE_S: Final = 10
 SETTLE_S: Final = 2
 """How long CPU time is still counted after a run, while processes exit and events are stored."""
 _PERF_EVENT_OPEN: Final = {"x86_64": 298, "aarch64": 241}
@@ -71,23 +71,31 @@ def _measure(
 ) -> Iterator[Row]:
     _run(server, "sales", times)  # the warm-up, which loads all that the chain needs too
     time.sleep(SETTLE_S)
-    cpu_before = cpu_seconds()
-    time.sleep(IDLE_S)
-    idle_share = (cpu_seconds() - cpu_before) / IDLE_S
+    idle_before = _idle_share(cpu_seconds)
+    samples: dict[str, list[Sample]] = {pipeline: [] for pipeline in STEP_COUNTS}
+    for pipeline in [*STEP_COUNTS] * rounds:
+        cpu_before, begun = cpu_seconds(), time.monotonic()
+        steps = _run(server, pipeline, times)
+        wall = time.monotonic() - begun
+        time.sleep(SETTLE_S)
+        gap = median(start - end for (_, end), (start, _) in pairwise(steps))
+        span = steps[-1][1] - steps[0][0]
+        samples[pipeline].append(Sample(cpu_seconds() - cpu_before, wall, span, gap))
+    # Work that follows a server's start can inflate one period, which would flatter its runs.
+    idle_share = min(idle_before, _idle_share(cpu_seconds))
     yield Row("idle", f"{idle_share:.1%} of a core")
-    for pipeline in STEP_COUNTS:
-        samples = []
-        for _ in range(rounds):
-            cpu_before, begun = cpu_seconds(), time.monotonic()
-            steps = _run(server, pipeline, times)
-            wall = time.monotonic() - begun
-            time.sleep(SETTLE_S)
-            cpu = cpu_seconds() - cpu_before - idle_share * (time.monotonic() - begun)
-            gap = median(start - end for (_, end), (start, _) in pairwise(steps))
-            samples.append(Sample(cpu, wall, steps[-1][1] - steps[0][0], gap))
-        for label, values in zip(LABELS, zip(*samples, strict=True), strict=True):
+    for pipeline, runs in samples.items():
+        net = [run._replace(cpu=run.cpu - idle_share * (run.wall + SETTLE_S)) for run in runs]
+        for label, values in zip(LABELS, zip(*net, strict=True), strict=True):
             figure = f"{median(values):.3g} ({min(values):.3g} to {max(values):.3g}) s"
             yield Row(f"{pipeline}: {label}", figure)
+
+
+def _idle_share(cpu_seconds: Callable[[], float]) -> float:
+    """Return the share of a core that a tool uses while nothing runs."""
+    cpu_before = cpu_seconds()
+    time.sleep(IDLE_S)
+    return (cpu_seconds() - cpu_before) / IDLE_S
 
 
 def _run(server: Server, pipeline: str, times: Path) -> list[list[float]]:
