@@ -81,6 +81,9 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
     listed = (get(node, f"findings?limit=200&grouped={grouped}") for grouped in ("true", "false"))
     for anomaly in {found["id"]: found for page in listed for found in page["findings"]}.values():
         app = console.open("anomalies.anomalies", finding=anomaly["id"])
+        if anomaly["detector"] == "table_change":  # a lost column has no values to chart
+            assert_rendered(app)
+            continue
         figure = orjson.loads(app.get("plotly_chart")[0].proto.spec)
         drawn = [
             trace for trace in figure["data"] if "customdata" in trace and "yaxis" not in trace
