@@ -54,7 +54,7 @@ class _Columns:
         self.table = table
         self.types = {column.name: column.type for column in profile.columns}
         self.kinds = {
-            column.name: _kind(column.type, is_csv=profile.layout is not None)
+            column.name: value_kind(column.type, is_csv=profile.layout is not None)
             for column in profile.columns
             if not profile.is_empty(column)
         }
@@ -123,10 +123,10 @@ def _is_undone(change: _Change, later: _Columns) -> bool:
     if change.kind == "empty":
         return change.column in later.kinds
     is_csv = later.table.profile.layout is not None
-    return later.kinds.get(change.column) == _kind(change.usual_type, is_csv=is_csv)
+    return later.kinds.get(change.column) == value_kind(change.usual_type, is_csv=is_csv)
 
 
-def _kind(column_type: str, *, is_csv: bool) -> str:
+def value_kind(column_type: str, *, is_csv: bool) -> str:
     """Return a name for the types that a reader can treat alike.
 
     In a CSV file, decimals look like whole numbers on a day on which all of them are whole.

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from analytics.csp import digest
 from analytics.replay.breakpoints import BREAKPOINTS_MAX, Breakpoint, hits, parse_breakpoint
+from analytics.replay.frames import frame_lines, frame_of
 from analytics.replay.recording import FACTS, KINDS, Recording, assemble, attempt_of
 from analytics.replay.session import Session
 from analytics.replay.view import views
@@ -299,7 +300,14 @@ def _precompute_steps(session: Session) -> dict[str, Any]:
         if stopping := hits(view, session.breakpoints):
             stops[cursor] = [hit.breakpoint.text for hit in stopping]
     elapsed = [step.elapsed_ms for step in recording.steps]
-    return {"changes": changes, "values": values, "stops": stops, "elapsed_ms": elapsed}
+    frames = {step.number: frame for step in recording.steps if (frame := frame_of(step))}
+    return {
+        "changes": changes,
+        "values": values,
+        "stops": stops,
+        "elapsed_ms": elapsed,
+        "frames": {number: "\n".join(frame_lines(frame)) for number, frame in frames.items()},
+    }
 
 
 @lru_cache(maxsize=1)

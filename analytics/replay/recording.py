@@ -25,9 +25,9 @@ from engine.model.runs.masking import Path, map_credentials
 
 KINDS: Final = (
     *("schedule", "prepare", "auth", "request", "response"),
-    *("retry", "complete", "error"),
+    *("file", "frame", "retry", "complete", "error"),
 )
-"""The kinds of recorded steps, in the order in which they occur."""
+"""The kinds of recorded steps. Only runs that leave files have `file` and `frame`."""
 
 FACTS: Final = (
     *("id", "job_id", "job_name", "namespace", "status", "reason", "trigger", "scheduled_time"),

@@ -14,7 +14,7 @@ class Step:
     Attributes:
         number: its 1-based position in the recording.
         attempt: the 1-based number of its attempt.
-        kind: schedule, prepare, auth, request, response, retry, complete or error.
+        kind: one of the recording's `KINDS`.
         at: an RFC 3339 timestamp, or None if the attempt's start is unknown.
         offset_ms: the time since the attempt's start. Negative for earlier events.
         elapsed_ms: the time since the start of the first attempt.

@@ -22,6 +22,10 @@ def describe_step(step: Step) -> tuple[str, str]:
             return "Command", str(command)
         case "response", {"exit_status": status}:
             return "Output", f"exit status {status}"
+        case "file", {"name": str(file)}:
+            return file, str(detail.get("summary", ""))
+        case "frame", {"function": str(function), "file": file, "line": line}:
+            return function, f"{file}:{line}"
     return name, step.error or _summary(detail)
 
 
@@ -31,6 +35,8 @@ def _summary(detail: Mapping[str, Any]) -> str:
             return f"{method} {url}"
         case {"status": status} if status:
             return f"HTTP {status}" if "http" in detail else f"status {status}"
+        case {"job_version": version, "code": str(digest)}:
+            return f"job version {version}, code {digest[:4]}"
         case {"job_version": version}:
             return f"job version {version}"
         case {"wait_ms": int(wait_ms) | float(wait_ms)}:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any, Final
 
+from analytics.replay.frames import variables_of
 from analytics.replay.recording import FACTS, Recording
 from analytics.replay.state import State, Step, evolve
 
@@ -115,6 +116,7 @@ OBJECTS: Final[Mapping[str, Mapping[str, Reader]]] = {
 
 VALUES: Final[Mapping[str, Reader]] = {
     "detail": lambda view: view.step.detail if view.step is not None else None,
+    "variables": lambda view: variables_of(view.step),
     "attempt": lambda view: view.step.attempt if view.step is not None else None,
     "error": lambda view: view.step.error if view.step is not None else None,
 }

@@ -40,6 +40,7 @@ from engine.core.failure_text import failure_text
 from pages.anomalies import feedback
 from pages.anomalies.charts import DETECTOR, anomaly_chart, detection_method, scored_runs
 from pages.anomalies.feedback import CHOSEN
+from pages.changes.changes import show_changes
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -291,6 +292,7 @@ def _show_anomaly(console: Console, identity: str) -> None:
             )
             until = anomaly_chart(console, finding, data).until
         _affected_runs(console, finding, affected)
+        _changes(console, finding)
         _actions(console, finding)
         if members := finding.get("members"):
             _members(console, finding, members)
@@ -366,6 +368,15 @@ def _affected_runs(console: Console, finding: types.Finding, affected: types.Ano
         )
         if total > len(runs):
             st.caption(f"The latest {len(runs):,} are shown.")
+
+
+def _changes(console: Console, finding: types.Finding) -> None:
+    if finding["imported"] or not finding["execution_id"]:
+        return
+    panel = st.expander("Show what changed", key=f"changes_{finding['id']}", on_change="rerun")
+    if panel.open:  # only then are the runs compared
+        with panel:
+            show_changes(console, {"id": finding["execution_id"], "job_id": finding["job_id"]})
 
 
 def _actions(console: Console, finding: types.Finding) -> None:

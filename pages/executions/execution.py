@@ -17,15 +17,17 @@ from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.format import clock, plain, short_day
 from app.console.widgets.layout import card, empty_state, header
+from engine.model.runs.stack import STACK_FILE, is_hidden
+from pages.changes.changes import show_changes
 from pages.executions.run_actions import run_actions
-from pages.executions.run_details import run_details
+from pages.executions.run_details import imported_under, run_details
 from pages.executions.run_log import reported_values, run_log
 from pages.executions.run_outcome import describe_run, run_outcome
-from pages.executions.run_stack import read_stack, run_stack
-from pages.executions.run_table import OPEN
+from pages.executions.run_table import FAILED, OPEN
 from pages.executions.shown_run import ShownRun, read_shown_run
 from pages.files.file_card import ResultFile
 from pages.files.results import show_results
+from pages.replay.stepper import replay_tab
 from pages.work.run_work import read_work, work_banner
 from pages.workflows.run_graph import run_graph
 from pages.workflows.step_list import step_list
@@ -52,7 +54,13 @@ def render(console: Console) -> None:
     open_job = partial(console.go, "job", id=execution["job_id"])
     parent = execution["job_name"] or execution["job_id"], open_job
     ended_work = None if execution["status"] in OPEN else work
+    listed = _list_files(console, execution)
+    has_frames = execution["status"] in FAILED and any(
+        file["name"].endswith(STACK_FILE) and file["digest"] for file in listed
+    )
     with header(title, describe_run(console, execution), parent=parent):
+        if has_frames:
+            _debug_menu(execution["id"])
         run_actions(console, shown, ended_work)
     with st.container():  # always drawn, so that a notice does not rebuild the open tab
         if not (shown.steps and shown.steps.run.get("resumed_as")):  # the outcome says that
@@ -60,8 +68,16 @@ def render(console: Console) -> None:
         run_outcome(console, shown, ended_work)
         if execution["status"] in OPEN:
             _watch(console, shown, identity)
-    views = _views(console, shown, work)
-    tabs = st.tabs(list(views), key="run_tab", bind="query-params")
+        elif execution["status"] in FAILED and _is_comparable(execution):
+            show_changes(console, execution)
+    views = _views(console, shown, work, listed)
+    if has_frames:
+        views = {"Replay": partial(replay_tab, console, execution["id"]), **views}
+    if execution["status"] == "success" and _is_comparable(execution):
+        views["Changes"] = partial(show_changes, console, execution)
+    links_to_log = "line" in st.query_params or "step" in st.query_params
+    first = "Log" if links_to_log else None
+    tabs = st.tabs(list(views), default=first, key="run_tab", bind="query-params")
     for tab, draw in zip(tabs, views.values(), strict=True):
         if tab.open:  # only fetch and draw the open tab
             with tab:
@@ -69,20 +85,28 @@ def render(console: Console) -> None:
     comments(console, f"run/{execution['id']}", execution["namespace"])
 
 
+def _is_comparable(execution: types.ExecutionDetail) -> bool:
+    return bool(execution["started_at"]) and imported_under(execution) is None
+
+
+def _debug_menu(identity: str) -> None:
+    with st.popover("Debug on my machine"):
+        st.caption("This runs the failed step on the same data, and stops at its exception:")
+        st.code(f"chronosctl run debug {identity}", language=None)
+        st.caption("To try a fix from the current folder, add `--code .`")
+
+
 def _views(
-    console: Console, shown: ShownRun, work: types.Work | None
+    console: Console, shown: ShownRun, work: types.Work | None, listed: list[types.RunFile]
 ) -> dict[str, Callable[[], None]]:
     """Return the page's tabs. The first one opens by default."""
     steps, results = shown.steps, {}
-    if files := _read_files(console, shown.execution):
+    run = shown.execution["id"], shown.execution["namespace"], shown.execution["job_name"]
+    if files := [ResultFile(*run, file) for file in listed if not is_hidden(file["name"])]:
         results["Results"] = partial(show_results, console, files, key="run_results")
-    command_run, stack = steps.step_run if steps else shown.execution, {}
-    if command_run and (exceptions := read_stack(console, command_run)):
-        stack["Stack"] = partial(run_stack, command_run, exceptions)
     if steps is None:
         return {
             "Log": partial(run_log, console, shown.execution),
-            **stack,
             **results,
             "Details": partial(run_details, console, shown.execution, work),
         }
@@ -102,7 +126,6 @@ def _views(
 
     return {
         "Log": partial(beside_steps, partial(run_log, console)),
-        **stack,
         **results,
         "Details": details,
         "Graph": partial(run_graph, console, steps),
@@ -110,17 +133,15 @@ def _views(
     }
 
 
-def _read_files(console: Console, execution: types.ExecutionDetail) -> list[ResultFile]:
+def _list_files(console: Console, execution: types.ExecutionDetail) -> list[types.RunFile]:
     if not (runs_a_command(execution) or is_workflow_run(execution)):
         return []
     try:
-        listed = console.client.executions.list_run_files(execution["id"])
+        return console.client.executions.list_run_files(execution["id"], hidden=True)["files"]
     except ApiError as error:
         if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
             raise
         return []
-    run = execution["id"], execution["namespace"], execution["job_name"]
-    return [ResultFile(*run, file) for file in listed["files"]]
 
 
 @st.fragment(run_every="1s")

@@ -12,7 +12,6 @@ from app.console.session import Console
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
-from pages.executions.failure import show_new_lines
 from pages.executions.run_details import imported_under
 from pages.executions.run_output import run_output
 
@@ -28,11 +27,10 @@ IDENTIFIER = re.compile(r"0\d+|\d{16,}|\d+e\d+")
 
 
 def run_log(console: Console, execution: types.ExecutionDetail) -> None:
-    """Show what differs from earlier runs, the log or response, and the reported values."""
+    """Show how a rerun differs from its original, the log or response, and the reported values."""
     if execution["replay_of"] and execution["differences"]:
         with section("Changed", "from the original run", key="run_changes"):
             differences_table(execution["differences"])
-    new_lines = st.container()
     run_output(console, execution)
     if (label := imported_under(execution)) is not None:
         st.caption(
@@ -40,8 +38,6 @@ def run_log(console: Console, execution: types.ExecutionDetail) -> None:
             "happened in another system, so its attempts and request are not available."
         )
     reported_values(execution)
-    with new_lines:  # last, because comparing large logs takes seconds
-        show_new_lines(console, execution)
 
 
 def reported_values(execution: types.ExecutionDetail) -> None:

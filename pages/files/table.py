@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from html import escape
 from typing import Any, Final
 
@@ -18,16 +18,22 @@ _FIXED_POINT_RANGE: Final = (1e-3, 1e15)
 
 
 def show_table(
-    columns: Sequence[Mapping[str, Any]], rows: Sequence[Sequence[Any]], name: str
+    columns: Sequence[Mapping[str, Any]],
+    rows: Sequence[Sequence[Any]],
+    name: str,
+    new_columns: Collection[str] = (),
 ) -> None:
-    """Show rows in a box that scrolls."""
+    """Show rows in a box that scrolls. The `new_columns` are marked."""
     head, cells = "", []
     for index, column in enumerate(columns[:COLUMNS_MAX]):
         values = [row[index] for row in rows]
         is_text = any(isinstance(value, str | list | dict) for value in values)
         align = "" if is_text else ' class="number"'
         kind = escape(column["type"].lower()[:CELL_CHARS_MAX])
-        head += f'<th scope="col"{align}>{escape(column["name"])} <small>{kind}</small></th>'
+        style = align
+        if column["name"] in new_columns:
+            style, kind = ' class="new"', f"{kind} · new"
+        head += f'<th scope="col"{style}>{escape(column["name"])} <small>{kind}</small></th>'
         cells.append([f"<td{align}>{escape(text)}</td>" for text in format_column(values)])
     body = "".join(f"<tr>{''.join(row)}</tr>" for row in zip(*cells, strict=True))
     st.html(

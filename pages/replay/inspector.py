@@ -13,7 +13,12 @@ from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from engine.model.runs.cause import LOG_METHODS, cause_in_response
+from engine.model.runs.stack import frame_in
+from pages.changes.changes import new_columns
 from pages.executions.run_output import show_text
+from pages.files.file_card import ResultFile, file_card
+from pages.files.results import STYLE as RESULTS_STYLE
+from pages.replay.frame import show_frame
 from pages.replay.replay_session import ReplaySession
 
 if TYPE_CHECKING:
@@ -40,6 +45,10 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
     step, state = position["step"], position["state"]
     assert step is not None
     entry = next(entry for entry in position["around"] if entry["number"] == step["number"])
+    if step["kind"] in ("file", "frame"):
+        _breakpoint_hits(position)
+        _file_or_frame(console, session, position, step["detail"])
+        return
     detail = state["response"] if step["kind"] == "response" else step["detail"]
     is_workflow = "workflow_step" in (state["response"] or {})
     request = detail.get("request") if is_workflow else state["request"]
@@ -65,6 +74,22 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
     if isinstance(request, dict) and step["kind"] != "request":
         with card("Command" if is_command else "Request", key="replay_request"):
             _recorded_fields(request, key="request")
+
+
+def _file_or_frame(
+    console: Console, session: ReplaySession, position: types.ReplayState, detail: Mapping[str, Any]
+) -> None:
+    run = position["execution"]
+    if frame := frame_in(detail):
+        exception = plain(str(detail.get("exception", "")))
+        place = f"in {plain(frame.function)}, {plain(frame.file)} line {frame.line}"
+        st.markdown(f":red[**{exception}**] :gray[{place}]")
+        show_frame(frame, new_columns(session.run_id))
+    elif session.run_id and "file" in detail:
+        st.html(RESULTS_STYLE)
+        file_card(console, ResultFile(run["id"], run["namespace"], run["job_name"], detail["file"]))
+    else:  # an export has only the description of a file
+        st.code(json.dumps(detail, indent=2, ensure_ascii=False), language="json", wrap_lines=True)
 
 
 def _breakpoint_hits(position: types.ReplayState) -> None:

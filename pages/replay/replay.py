@@ -1,26 +1,24 @@
-"""Console page for stepping through a recorded run, and comparing it with another run."""
+"""Console page for stepping through a recorded run."""
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.client.errors import ApiError
+from app.client.run_summary import is_heartbeat_run
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import full_reason, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import show_file_problems
-from app.features.replay.downloads import download_session
 from engine.core.errors import InvalidDocument
-from pages.executions.failure import show_cause, show_new_lines
+from pages.changes.changes import show_changes
+from pages.executions.failure import show_cause
 from pages.executions.run_table import FAILED
-from pages.replay.comparison import compare_button, comparison, has_steps
-from pages.replay.inspector import expressions, step_details
 from pages.replay.replay_session import ReplaySession
-from pages.replay.step_list import CONTINUE, step_list
+from pages.replay.stepper import current_position, export_menu, stepper
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -64,16 +62,22 @@ def _latest_run(console: Console) -> str:
         page = console.client.executions.list(
             status=statuses, namespace=console.namespace or None, limit=SEARCHED_RUNS
         ).first()
-        if run := next(filter(has_steps, page["executions"]), None):
+        if run := next(filter(_has_steps, page["executions"]), None):
             return run["id"]
     return ""
+
+
+def _has_steps(run: types.Execution) -> bool:
+    """Return whether Chronos itself made an attempt of a run, and so recorded its steps."""
+    is_imported = run.get("job_version") == 0
+    return bool(run["attempts"]) and not (is_imported or is_heartbeat_run(run))
 
 
 def _replay(console: Console, session: ReplaySession) -> None:
     top, notices = st.container(), st.container()
     with notices:
-        position = session.position(to_breakpoint=st.session_state.pop(CONTINUE, False))
-    run, other = position["execution"], st.query_params.get("other", "")
+        position = current_position(session)
+    run = position["execution"]
     with top:
         _header(console, session, position)
         has_failed = str(run["status"]) in FAILED
@@ -87,22 +91,11 @@ def _replay(console: Console, session: ReplaySession) -> None:
         st.markdown(f"{status_badge(status)} &nbsp; {plain(reason)}")
         if detail:
             show_cause(detail)
-            show_new_lines(console, detail)
         elif line := run.get("cause_line"):
             st.markdown(f":red[**{plain(str(line))}**]")
-    if other and session.run_id:
-        with notices:
-            comparison(console, session, run, other)
-    if not position["total"]:
-        text = "The run was skipped, has not finished its first attempt, or lost that attempt."
-        empty_state("No steps were recorded", text, key="steps")
-        return
-    steps, details = st.columns([2, 3])
-    with steps:
-        step_list(session, position)
-    with details:
-        step_details(console, session, position)
-        expressions(session, position)
+        if session.run_id and run["completed_at"]:
+            show_changes(console, run)
+    stepper(console, session, position)
 
 
 def _header(console: Console, session: ReplaySession, position: types.ReplayState) -> None:
@@ -116,27 +109,4 @@ def _header(console: Console, session: ReplaySession, position: types.ReplayStat
         if session.file is not None:
             return
         console.link("Open run", "execution", id=session.run_id)
-        _export_menu(session, position)
-        compare_button(console, session, run)
-
-
-def _export_menu(session: ReplaySession, position: types.ReplayState) -> None:
-    download = partial(
-        download_session,
-        session.client,
-        session.run_id,
-        cursor=position["cursor"],
-        breakpoints=position["breakpoints"],
-        watches=[watch["expression"] for watch in position["watches"]],
-    )
-    with st.popover("Export", icon=":material/download:"):
-        st.caption("One file with all steps. Secrets are redacted.")
-        for form, mime in (("html", "text/html"), ("json", "application/json")):
-            st.download_button(
-                f"Download {form.upper()}",
-                partial(download, form),
-                file_name=f"replay-{session.run_id}.{form}",
-                mime=mime,
-                on_click="ignore",
-                key=f"export_{form}",
-            )
+        export_menu(session, position)

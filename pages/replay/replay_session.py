@@ -26,12 +26,14 @@ STEPS_LISTED: Final = 200
 class ReplaySession:
     """The recording of a run, or an uploaded export of one.
 
-    The URL has the parameters `id`, `step` and `other`, and any number of `breakpoint` and `watch`.
+    The URL has the run's `id`, the position, and any number of `breakpoint` and `watch`. The
+    position is in `step_parameter`, because on a run's page `step` names a step of a workflow.
     """
 
     client: ApiClient
     run_id: str = ""
     file: UploadedFile | None = None
+    step_parameter: str = "step"
 
     def update(self, **parameters: str | Sequence[str]) -> None:
         """Write parameters to the URL, removing those that are empty.
@@ -39,6 +41,8 @@ class ReplaySession:
         The run's ID is added only now, because changing the URL when the page opens would trap the
         browser's Back button.
         """
+        if "step" in parameters:
+            parameters[self.step_parameter] = parameters.pop("step")
         parameters = {"id": self.run_id, **parameters}
         st.query_params.update({name: value for name, value in parameters.items() if value})
         for name in parameters.keys() & st.query_params.keys():
@@ -48,7 +52,7 @@ class ReplaySession:
     def position(self, *, to_breakpoint: bool = False) -> types.ReplayState:
         """Return the session at the URL's step, or at the next breakpoint after that step."""
         start = self._evaluate()
-        text = st.query_params.get("step", "")
+        text = st.query_params.get(self.step_parameter, "")
         step = int(text) if text.isdecimal() and len(text) < 10 else self._opening_step(start)
         request: types.ReplayMoveRequest = {
             "cursor": min(max(step, 1), start["total"]),
@@ -69,14 +73,15 @@ class ReplaySession:
         return position
 
     def _opening_step(self, start: types.ReplayState) -> int:
-        """Return the step at which the last attempt first failed, or else the first step."""
+        """Return the frame or step at which the last attempt first failed, or else the first."""
         if start["execution"]["status"] == "success":
             return 1
         steps = self._evaluate(cursor=start["total"], around=STEPS_LISTED)["around"]
-        failed = (step for step in steps if step["failed"])
-        return next(
-            (step["number"] for step in failed if step["attempt"] == steps[-1]["attempt"]), 1
-        )
+        failed = [
+            step for step in steps if step["failed"] and step["attempt"] == steps[-1]["attempt"]
+        ]
+        frames = [step for step in failed if step["kind"] == "frame"]
+        return (frames or failed)[0]["number"] if failed else 1
 
     def _evaluate(self, **request: Unpack[types.ReplayMoveRequest]) -> types.ReplayState:
         """Send a request about the recording. A file is uploaded once, and then used by name."""

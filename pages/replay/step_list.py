@@ -39,13 +39,16 @@ def step_list(session: ReplaySession, position: types.ReplayState) -> None:
         st.session_state[CONTINUE] = request["continues"]
 
     data = {
-        "steps": [
-            {**step, "time": milliseconds(step["offset_ms"]) if step["offset_ms"] > 0 else ""}
-            for step in position["around"]
-        ],
+        "steps": [{**step, "time": _time(step)} for step in position["around"]],
         "step": position["cursor"],
         "total": position["total"],
         "breakpoints": st.query_params.get_all("breakpoint"),
         "handled": st.session_state.get(_KEY, {}).get("request"),
     }
     _step_list(data=data, key=_KEY, on_request_change=apply_request)
+
+
+def _time(step: types.ReplayStepShort) -> str:
+    """Files and frames have the time of the step before them, which is not repeated."""
+    has_time = step["offset_ms"] > 0 and step["kind"] not in ("file", "frame")
+    return milliseconds(step["offset_ms"]) if has_time else ""

@@ -51,9 +51,9 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     choose_in_menu(page, "Replay")
     expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
     idle(page)
-    page.get_by_role("button", name="Compare with the last success").click()
-    first_difference = page.locator(".st-key-card_replay_comparison tbody tr").first
-    expect(first_difference).to_contain_text("/echo?status=503")
+    first_change = page.locator(".run-changes details").first
+    first_change.get_by_text("Show").click()
+    expect(first_change.locator("ins")).to_contain_text("/echo?status=503")
     idle(page)
     assert not accessibility_violations(page)
 

@@ -586,7 +586,10 @@ OTHER_TESTS = {
     ),
     **dict.fromkeys(
         ("SQL_FILE_CALLS", "SQL_FILE_RUNS"),
-        ("features/files/test_run_file.py", "test_a_query_beyond_the_limits_is_refused"),
+        (
+            "features/files/test_run_file.py",
+            "test_a_query_that_would_miss_runs_or_exceed_the_limits_is_refused",
+        ),
     ),
     "CONTENT_PIECE": ("features/files/test_api.py", "test_a_piece_that_is_too_large_is_refused"),
     "OUTPUT_FILE": OUTPUT_FILE_TEST,

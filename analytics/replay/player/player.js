@@ -1,7 +1,7 @@
 "use strict";
 (() => {
   const session = JSON.parse(document.getElementById("session").textContent);
-  const { steps, elapsed_ms: elapsed, execution, attempts, stops, changes, values } = session;
+  const { steps, elapsed_ms: elapsed, execution, attempts, stops, changes, values, frames } = session;
   const BEAT_MS = 700;
   const SHOWN_MAX = 60;
   const ALWAYS_CHANGING = new Set(["step", "phase", "elapsed_ms"]);
@@ -28,6 +28,8 @@
   };
   const pretty = (value) => JSON.stringify(value, null, 2);
   const offset = (ms) => (ms < 0 ? "−" : "+") + Math.abs(ms).toFixed(1) + " ms";
+  const nameOf = ({ kind, detail }) =>
+    String(detail.workflow_step ?? { file: detail.name, frame: detail.function }[kind] ?? kind);
   const tellsError = (step) =>
     step.kind === "error" || Boolean(step.detail.error) || step.detail.status >= 400;
 
@@ -53,7 +55,7 @@
         section.append(element("h3", "Attempt " + step.attempt), element("ol"));
         sections.set(step.attempt, section);
       }
-      const button = element("button", step.kind);
+      const button = element("button", nameOf(step));
       button.type = "button";
       button.append(element("small", offset(step.offset_ms)));
       button.classList.toggle("taken", number <= cursor);
@@ -93,7 +95,9 @@
     at("step-title").textContent = step
       ? `${step.kind} · ${offset(step.offset_ms)} into attempt ${step.attempt}, ${offset(elapsed[cursor - 1])} into the run`
       : "Before the first step";
-    at("detail").textContent = step ? pretty(step.detail) : "Press → to take the first step.";
+    at("detail").textContent = step
+      ? [frames[cursor] && step.detail.error, frames[cursor] ?? pretty(step.detail)].filter(Boolean).join("\n")
+      : "Press → to take the first step.";
     at("request").textContent = asked ? pretty(asked) : "No request has been sent yet.";
     at("response").textContent = answered
       ? pretty(answered) + (attempt && attempt.response ? "\n\n" + attempt.response : "")

@@ -16,11 +16,12 @@ from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up, find_execution
 from app.features.files import schemas
+from app.features.files.stacks import read_stack
 from app.features.files.tables import content_of, preview_table
-from app.features.files.transfers import DOWNLOAD, download, require
+from app.features.files.transfers import DOWNLOAD, download, fetch_content
 from app.node.services import Services
 from engine.history.queries.run_files import RunFile, files_of, step_runs
-from engine.model.runs.stack import STACK_BYTES_MAX, STACK_FILE, Stack, is_hidden
+from engine.model.runs.stack import is_hidden
 from engine.model.runs.tables import TableProfile
 from engine.model.validation.reader import one_of
 
@@ -78,7 +79,8 @@ async def _named_file(request: Request, execution_id: str, name: str) -> RunFile
         raise not_found("file", name, one_of(name, [*files]) if files else "the run has no files")
     if found.file.problem:
         raise Refusal("NOT_FOUND", f"the file {name} was not stored, because {found.file.problem}")
-    await require(request, content_of(found), found.file.size_bytes, f"the file {name}")
+    size = found.file.size_bytes
+    await fetch_content(node_of(request), content_of(found), size, f"the file {name}")
     return found
 
 
@@ -99,17 +101,10 @@ async def list_run_files(
 @router.get("/{execution_id}/files/stack", responses=errors(400, 404, 503))
 async def read_run_stack(request: Request, execution_id: str) -> Reply[schemas.Stack]:
     """Return the frames and variables with which a run's Python code failed."""
-    files = await files_of_run(services_of(request), execution_id)
-    if all(found.path != STACK_FILE for found in files):
-        return answer({"exceptions": []})
-    found = await _named_file(request, execution_id, STACK_FILE)
-    path = node_of(request).dispatch.contents.path(content_of(found))
-    try:
-        with path.open("rb") as file:
-            content = await run_in_threadpool(file.read, STACK_BYTES_MAX)
-        stack = msgspec.json.decode(content, type=Stack)
-    except msgspec.DecodeError:  # only a worker that is not Chronos's own could have sent it
-        raise Refusal("NOT_FOUND", "the run's stack is damaged") from None
+    services = services_of(request)
+    await find_execution(services, execution_id)
+    await catch_up(services)
+    stack = await read_stack(services, execution_id)
     return answer(cast("schemas.Stack", msgspec.to_builtins(stack)))
 
 

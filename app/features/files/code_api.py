@@ -28,8 +28,8 @@ from app.features.files.transfers import (
     Offset,
     Size,
     download,
+    fetch_content,
     receive_piece,
-    require,
 )
 from engine.core import limits
 from engine.files.code_archive import ARCHIVE_BYTES_MAX, LOCK, open_archive
@@ -68,10 +68,8 @@ async def _code_of(request: Request, ref: str, version: int | None) -> _VersionC
         return None
     content = ContentId(Area.CODE, namespace, document["digest"])
     version = version or job.version
-    await require(request, content, None, f"the code of version {version}")
-    return _VersionCode(
-        version, document, content, node_of(request).dispatch.contents.path(content)
-    )
+    path = await fetch_content(node_of(request), content, None, f"the code of version {version}")
+    return _VersionCode(version, document, content, path)
 
 
 async def _existing_code(request: Request, ref: str, version: int | None) -> _VersionCode:

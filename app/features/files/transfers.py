@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import PurePosixPath
+import pathlib
 from typing import Annotated, Any, Final
 
 from fastapi import Path, Query
@@ -14,6 +14,7 @@ from app.api.deps import node_of
 from app.api.problems import Refusal, invalid
 from app.features.files.copier import ContentCopier, ContentGone
 from app.features.files.schemas import ReceivedContent
+from app.node.context import NodeContext
 from engine.core import limits
 from engine.core.errors import CorruptData, NotReady
 from engine.files.store import ContentId
@@ -62,15 +63,18 @@ async def receive_piece(
     return {"received_bytes": received}
 
 
-async def require(request: Request, content: ContentId, size: int | None, subject: str) -> None:
-    """Make sure that this node has some content, or refuse the request with the reason."""
+async def fetch_content(
+    node: NodeContext, content: ContentId, size: int | None, subject: str
+) -> pathlib.Path:
+    """Return the path of some content once this node has it, or refuse with the reason."""
     try:
-        await node_of(request).get(ContentCopier).fetch(content, size)
+        await node.get(ContentCopier).fetch(content, size)
     except ContentGone:
         reason = f"{subject} was deleted to free disk space or by a redaction, or is not in backups"
         raise Refusal("NOT_FOUND", reason) from None
     except NotReady as error:
         raise NotReady(f"{subject} is not available: {error}") from error
+    return node.dispatch.contents.path(content)
 
 
 class _Download(FileResponse):
@@ -82,6 +86,6 @@ def download(request: Request, content: ContentId, name: str = "") -> FileRespon
     return _Download(
         node_of(request).dispatch.contents.path(content),
         media_type=BINARY,
-        filename=PurePosixPath(name).name or content.digest,
+        filename=pathlib.PurePosixPath(name).name or content.digest,
         headers=DOWNLOAD_HEADERS,
     )

@@ -5,6 +5,7 @@ They are looked up for each attempt, so a repeat never works on files that have 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
@@ -70,16 +71,9 @@ class UpstreamSearch:
         self._add_dependencies(run)
 
     def _add_dependencies(self, run: _Run) -> None:
-        job, context, view = run.job, run.context, self._view
-        if not job.spec.depends_on:
-            return
-        spans = {job.id: [(context.fire_us, context.fire_us + 1)]}
-        past = PastWork(
-            view, self._history, [job], spans, (), now_us=self._now_us, is_complete=False
-        )
+        job, context = run.job, run.context
         taken = {file.path.partition("/")[0] for file in self.files}
-        for upstream in filter(None, map(view.job, job.spec.depends_on)):
-            found = _dependency_folders(self._history, past, job, context, upstream)
+        for upstream, found in _dependencies(self._view, self._history, job, context, self._now_us):
             folders = {
                 name: each for name, each in found.items() if name.split("/")[0] not in taken
             }
@@ -137,6 +131,32 @@ def upstream_of_past_run(services: Services, execution_id: ExecutionId) -> list[
     workflow = _past_run(services, part.run) if part else None
     search.add_for(_past_run(services, execution_id), workflow, part.node if part else "")
     return search.files
+
+
+def dependency_runs(
+    services: Services, job: Job, context: RunContext
+) -> list[tuple[str, ExecutionId]]:
+    """Return the name and the latest current result of each job that some work depends on."""
+    now_us = services.context.clock.now_us()
+    return [
+        (upstream.name, runs[-1])
+        for upstream, folders in _dependencies(
+            services.view, services.history, job, context, now_us
+        )
+        if (runs := [*filter(None, folders.values())])
+    ]
+
+
+def _dependencies(
+    view: View, history: Readable, job: Job, context: RunContext, now_us: Instant
+) -> Iterator[tuple[Job, dict[str, ExecutionId]]]:
+    """Yield each job that some work depends on, with its runs by their folder."""
+    if not job.spec.depends_on:
+        return
+    spans = {job.id: [(context.fire_us, context.fire_us + 1)]}
+    past = PastWork(view, history, [job], spans, (), now_us=now_us, is_complete=False)
+    for upstream in filter(None, map(view.job, job.spec.depends_on)):
+        yield upstream, _dependency_folders(history, past, job, context, upstream)
 
 
 def _open_run(view: View, run: Execution | None) -> _Run | None:

@@ -21,8 +21,8 @@ from app.features.files.transfers import (
     Offset,
     Size,
     download,
+    fetch_content,
     receive_piece,
-    require,
 )
 from app.node.context import NodeContext
 from engine.core import limits
@@ -89,12 +89,12 @@ async def download_attempt_content(
     spec = held.job.spec
     if spec.code and spec.code.digest == digest:
         content = ContentId(Area.CODE, spec.namespace, digest)
-        await require(request, content, None, "it")
+        await fetch_content(node_of(request), content, None, "it")
     elif spec.reads_upstream_files and (
         file := await node_of(request).get(_UpstreamCache).find(held, digest)
     ):
         content = ContentId(Area.FILES, file.namespace, digest)
-        await require(request, content, file.size_bytes, "it")
+        await fetch_content(node_of(request), content, file.size_bytes, "it")
     else:
         raise Refusal("NOT_FOUND", "it has just been replaced, or does not belong to the attempt")
     return download(request, content)

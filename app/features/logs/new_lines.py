@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator
-from functools import partial
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from starlette.concurrency import run_in_threadpool
 
 from app.api.deps import instant
 from app.features.executions.queries import find_execution
+from app.features.executions.schemas import ExecutionDetail
 from app.features.logs.attempt_log import copied_log, open_log
 from app.features.logs.lines import line_document
 from app.features.logs.schemas import NewLine, NewLines
@@ -35,29 +35,25 @@ _CODE: Final = re.compile(rb"(?:[A-Za-z]+[ =:]+)?[\w.-]*\d")
 
 
 async def find_new_lines(
-    services: Services, execution_id: str, attempt: int | None = None
+    services: Services,
+    execution_id: str,
+    attempt: int | None = None,
+    usual_runs: Sequence[str] = (),
 ) -> NewLines:
-    """Return the lines of an attempt's log that the successful runs before it did not have."""
+    """Return the lines of an attempt's log that `usual_runs` did not have.
+
+    By default, those are the successful runs before it.
+    """
     comparison = LogComparison()
     async with copied_log(services, execution_id, attempt) as (run, (reader, status)):
-        ended = run["completed_at"]
-        successes, _, _ = await run_in_threadpool(
-            partial(
-                services.queries.executions,
-                job_id=run["job_id"],
-                status="success",
-                until_us=instant(ended, "completed_at") if ended else None,
-                limit=COMPARED_RUNS,
-            )
-        )
         compared = []
-        for success in successes:
-            detail = await find_execution(services, success["id"])
+        for usual_id in usual_runs or await run_in_threadpool(_successes_before, services, run):
+            detail = await find_execution(services, usual_id)
             if detail["attempts_detail"]:  # it was neither marked as done nor imported
                 async with open_log(services, detail, None) as usual:
                     comparison.is_partial |= bool(usual.status["notice"])
                     await run_in_threadpool(comparison.learn, usual.reader)
-                compared.append(success["id"])
+                compared.append(usual_id)
         lines, total = (
             await run_in_threadpool(comparison.new_lines, reader) if compared else ([], 0)
         )
@@ -68,6 +64,17 @@ async def find_new_lines(
         "total": total,
         "is_partial": comparison.is_partial,
     }
+
+
+def _successes_before(services: Services, run: ExecutionDetail) -> list[str]:
+    ended = run["completed_at"]
+    successes, _, _ = services.queries.executions(
+        job_id=run["job_id"],
+        status="success",
+        until_us=instant(ended, "completed_at") if ended else None,
+        limit=COMPARED_RUNS,
+    )
+    return [success["id"] for success in successes]
 
 
 class LogComparison:

@@ -12,6 +12,7 @@ from typing import Final, TypeVar
 import structlog
 from msgspec import structs
 
+from app.features.changes.wording import listed
 from app.features.notifications.acknowledgement_links import acknowledgement_path
 from app.features.notifications.alerts import job_in
 from app.features.notifications.excerpts import one_line, printable
@@ -43,6 +44,7 @@ SUBJECT_MAX: Final = 200
 READERS_MAX: Final = 2
 """How many messages read their runs at once, so that a burst does not delay the scheduler."""
 VARIANTS_SHOWN: Final = 3
+CHANGE_LABELS: Final = ("Changed", "Also changed")
 TITLE_PREFIXES: Final = {
     NotificationReason.OPENED: "",
     NotificationReason.UPDATED: "More jobs affected: ",
@@ -228,6 +230,8 @@ class MessageRenderer:
             "URL": facts.url,
             "For date": facts.date,
             "Inputs": one_line(inputs),
+            **dict(zip(CHANGE_LABELS, facts.changes, strict=False)),
+            "Unchanged": listed(facts.unchanged),
         }
 
     def _time_rows(self) -> dict[str, str]:

@@ -7,10 +7,14 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
+import structlog
+
+from app.features.changes.comparison import find_changes
 from app.features.executions.queries import load_execution
 from app.features.logs.new_lines import find_new_lines
 from app.features.notifications.excerpts import (
     HISTORY_WAIT_S,
+    one_line,
     output_tail,
     printable,
     recorded_output,
@@ -31,8 +35,10 @@ from engine.model.workflows.workflow import is_step
 from engine.timing.periods import Dates
 
 COMPARISON_S: Final = 5.0
-"""How long the search for new log lines may delay a message."""
+"""How long the search for new log lines, and that for changes, may each delay a message."""
+CHANGES_MAX: Final = 2
 INPUT_MAX: Final = 200
+log = structlog.get_logger(__name__)
 
 
 class RunFacts(NamedTuple):
@@ -44,6 +50,8 @@ class RunFacts(NamedTuple):
         entry: its index in the fan-out of the workflow's `step`.
         output: the end of its output or response.
         new_lines: the last of the log lines that recent successful runs did not have.
+        changes: for a failure, its likeliest changes since the last success, each as a sentence.
+        unchanged: what is as it was then.
         excerpt: all the output that the run stores, which only an email has room for.
     """
 
@@ -59,6 +67,8 @@ class RunFacts(NamedTuple):
     entry: int | None = None
     output: str = ""
     new_lines: str = ""
+    changes: tuple[str, ...] = ()
+    unchanged: tuple[str, ...] = ()
     excerpt: str = ""
 
 
@@ -74,7 +84,8 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
     # The expressions of a skipped run were never evaluated.
     request = (run["status"] != "skipped" and run["request"]) or {"url": "", "method": ""}
     inputs = shown_inputs(context.inputs)
-    if inputs and not services.view.sealer(run["job_id"]).is_enabled:
+    has_unredacted_values = inputs and not services.view.sealer(run["job_id"]).is_enabled
+    if has_unredacted_values:
         # While older nodes remain, sensitive values are stored without a redacted copy.
         inputs, request = {}, {"url": "", "method": request["method"]}
     options, target = request.get("options") or {}, urlsplit(shown_url(request["url"]))
@@ -85,6 +96,8 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         with suppress(TimeoutError):
             found = await asyncio.wait_for(find_new_lines(services, run_id), COMPARISON_S)
             new_lines = found["lines"] if found["state"] == "complete" else []
+    is_compared = run["status"] == "failed" and not has_unredacted_values
+    changes, unchanged = await _changes(services, run_id) if is_compared else ((), ())
     zone = context.timezone or run["timezone"] or "UTC"
     job = services.view.job(run["job_id"])
     dates = dates_of_run(job, context) if job else Dates(context.covers, zone)
@@ -102,7 +115,29 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         output=output_tail(recorded_output(run["attempts_detail"])),
         excerpt=printable(recorded_output(run["attempts_detail"])),
         new_lines=output_tail("\n".join(line["text"] for line in new_lines)),
+        changes=changes,
+        unchanged=unchanged,
     )
+
+
+async def _changes(
+    services: Services, run_id: ExecutionId
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the likeliest changes and what is unchanged, or nothing if that takes too long."""
+    try:
+        found = await asyncio.wait_for(find_changes(services, run_id), COMPARISON_S)
+    except Exception:  # the message must keep its other facts
+        log.warning("a run's changes were left out of its message", run=run_id, exc_info=True)
+        return (), ()
+    changes = (
+        change
+        for change in found["changes"]
+        # The message has the run's own status and new lines already.
+        if change["aspect"] != "response"
+        and all(line["execution_id"] != run_id for line in change["lines"])
+    )
+    sentences = (f"{change['text']} ({change['aspect']})" for change in changes)
+    return tuple(map(one_line, sentences))[:CHANGES_MAX], tuple(found["unchanged"])
 
 
 def _context(services: Services, run_id: ExecutionId) -> RunContext:

@@ -93,7 +93,7 @@ def _parts(recording: Recording) -> dict[str, _Fields]:
     own = {"outcome": _Field(recording.execution["status"]), "attempts": _Field(last.number)}
     parts = {"": own | {"error": _Field(last.error or None)}}
     for step in recording.steps:
-        if step.attempt == last.number:
+        if step.attempt == last.number and step.kind not in ("file", "frame"):
             values = _values(step.kind, step.detail, last.response)
             fields = parts.setdefault(step.workflow_step, {})
             fields |= {name: _Field(value, step.number) for name, value in values.items()}

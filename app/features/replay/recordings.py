@@ -10,7 +10,7 @@ import asyncio
 import hashlib
 import threading
 from collections import OrderedDict
-from collections.abc import Hashable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
@@ -20,6 +20,7 @@ from starlette.concurrency import run_in_threadpool
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
 from app.node.context import NodeContext
+from engine.core.clock import MINUTE_US
 
 CACHE_BYTES_MAX: Final = 40 * 1024 * 1024
 """Cache size as JSON: two sessions of 100,000 steps. Memory use is nine times this."""
@@ -36,10 +37,13 @@ class RecentRecordings:
         bytes_max: the cache's capacity, measured as JSON.
         reader_key: identifies the reader's permissions. Readers with other permissions share the
             capacity but not the entries.
+        minute: returns the current minute. A run is read again in each, because a redaction or
+            retention can take values out of it.
     """
 
     bytes_max: int = CACHE_BYTES_MAX
     reader_key: Hashable = ""
+    minute: Callable[[], int] = int
     _cache: OrderedDict[_Key, tuple[Recording, int]] = field(default_factory=OrderedDict)
     _bytes: list[int] = field(default_factory=lambda: [0])
     # Replay steps are computed in several threads.
@@ -53,7 +57,7 @@ class RecentRecordings:
 
     def of_execution(self, execution_id: str) -> Recording | None:
         """Return the cached recording of a run, if there is one."""
-        return self._find((self.reader_key, "execution", execution_id))
+        return self._find(self._run_key(execution_id))
 
     def of_name(self, name: str) -> Recording | None:
         """Return the cached recording of an uploaded session, by the name it was assigned."""
@@ -64,7 +68,7 @@ class RecentRecordings:
         recording = recording_of(execution).build_indexes()
         if execution.get("completed_at"):
             size = len(orjson.dumps(execution, default=str))
-            self._store((self.reader_key, "execution", execution["id"]), recording, size)
+            self._store(self._run_key(execution["id"]), recording, size)
         return recording
 
     async def load_session(self, document: Any, *, field: str) -> tuple[Recording, str | None]:
@@ -92,6 +96,9 @@ class RecentRecordings:
         self._store((self.reader_key, "session", name), recording, len(text))
         return recording, name
 
+    def _run_key(self, execution_id: str) -> _Key:
+        return (self.reader_key, self.minute()), "execution", execution_id
+
     def _find(self, key: _Key) -> Recording | None:
         with self._lock:
             if key not in self._cache:
@@ -109,5 +116,5 @@ class RecentRecordings:
                 self._bytes[0] -= freed
 
 
-def recent_recordings(_node: NodeContext) -> RecentRecordings:
-    return RecentRecordings()
+def recent_recordings(node: NodeContext) -> RecentRecordings:
+    return RecentRecordings(minute=lambda: node.clock.monotonic_us() // MINUTE_US)

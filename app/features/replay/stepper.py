@@ -9,8 +9,10 @@ from dataclasses import replace
 from typing import Any, Final
 
 from analytics.replay.breakpoints import Breakpoint, parse_breakpoint
+from analytics.replay.frames import frame_lines, frame_of
 from analytics.replay.session import Session
 from analytics.replay.state import Step
+from analytics.replay.step_names import describe_step
 from app.cli.output import cell, columns_of
 from engine.core.errors import InvalidDocument
 
@@ -183,11 +185,13 @@ class Stepper:
             self._print(
                 f"{position}  attempt {step.attempt}  {step.kind}  {offset}  {session.status.value}"
             )
-            self._print(f"  {_line(dict(step.detail))}")
+            frame = frame_of(step)
+            for line in frame_lines(frame) if frame else [_line(dict(step.detail))]:
+                self._print(f"  {line}")
             summary = {
                 "outcome": session.view.outcome,
                 "status": state.status,
-                "error": state.error,
+                "error": step.error if frame else state.error,
             }
             summary |= {"failures": state.failures or None, "retries": state.retries or None}
             text = "  ".join(f"{name}={cell(value)}" for name, value in summary.items() if value)
@@ -218,7 +222,9 @@ class Stepper:
                 str(step.attempt),
                 step.kind,
                 f"{step.offset_ms:+.1f}ms",
-                cell(step.detail),
+                cell(
+                    " ".join(describe_step(step)) if step.kind in ("file", "frame") else step.detail
+                ),
             ]
             for step in steps
         ]

@@ -1361,6 +1361,19 @@ class AsyncExecutions(AsyncAsking):
         )
         return result
 
+    async def read_run_changes(
+        self, execution_id: str, *, other: str | None = None
+    ) -> types.RunChanges:
+        """Show what has changed since the last success before a run, and what has not.
+
+        Args:
+            other: Another run of the job, to compare with instead.
+        """
+        result: types.RunChanges = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/changes", {"other": other}
+        )
+        return result
+
     async def list_run_files(
         self, execution_id: str, *, hidden: bool | None = None
     ) -> types.RunFiles:

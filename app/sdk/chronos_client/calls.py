@@ -1331,6 +1331,17 @@ class Executions(Asking):
         )
         return result
 
+    def read_run_changes(self, execution_id: str, *, other: str | None = None) -> types.RunChanges:
+        """Show what has changed since the last success before a run, and what has not.
+
+        Args:
+            other: Another run of the job, to compare with instead.
+        """
+        result: types.RunChanges = self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/changes", {"other": other}
+        )
+        return result
+
     def list_run_files(self, execution_id: str, *, hidden: bool | None = None) -> types.RunFiles:
         """List the files that a run has left in `CHRONOS_FILES`, or those of a workflow's
         steps.

@@ -1698,6 +1698,25 @@ class ChangedJob(TypedDict):
     """One of the lines, as it reads after the change."""
 
 
+class ChangedLine(TypedDict):
+    """A new line, with the attempt whose log has it."""
+
+    number: int
+    """The line's position in the log, from 1."""
+    offset: int
+    """The position of its first byte."""
+    at: str
+    stream: Literal["stdout", "stderr", "notice"]
+    """A notice is from Chronos."""
+    text: str
+    is_truncated: bool
+    """Whether the line is longer than `text`, which has at most 10,000 bytes."""
+    count: int
+    """How many lines differ from it only in times, numbers, paths and IDs, including itself."""
+    execution_id: str
+    attempt: int
+
+
 class Channel(TypedDict):
     """A destination for notifications, such as email, Slack or PagerDuty."""
 
@@ -2275,6 +2294,16 @@ class Comments(TypedDict):
     about: str
     comments: list[Comment]
     total: int
+
+
+class ComparedRun(TypedDict):
+    """The run with which another is compared."""
+
+    execution_id: str
+    date: str
+    """The date of its work."""
+    is_last_success: bool
+    """False if the caller chose it."""
 
 
 Condition = TypedDict(
@@ -9835,6 +9864,48 @@ class RuleRequestPatch(TypedDict):
     attach: NotRequired[list[str] | None]
     incident_per_job: NotRequired[bool | None]
     enabled: NotRequired[bool | None]
+
+
+class RunChange(TypedDict):
+    """One difference from the compared run."""
+
+    aspect: Literal[
+        "code",
+        "packages",
+        "definition",
+        "inputs",
+        "secrets",
+        "data",
+        "metrics",
+        "machine",
+        "response",
+        "log",
+    ]
+    text: str
+    """The change in words, with names in backticks."""
+    is_suspect: bool
+    """Whether the run's error or failing code mentions what has changed."""
+    diff: str
+    """For code and definitions, the lines that differ."""
+    lines: list[ChangedLine]
+    """For a log, the first and the last of its new lines."""
+    new_columns: list[str]
+    """For a table, the columns that it has gained."""
+
+
+class RunChanges(TypedDict):
+    """What has changed since an earlier run, and what has not. A step stands for its workflow."""
+
+    compared_with: ComparedRun | None
+    """Null if the job had not succeeded before."""
+    changes: list[RunChange]
+    """Up to 30 changes, starting with the most likely cause."""
+    omitted: int
+    """The number of further changes."""
+    unchanged: list[str]
+    """What was compared and found equal or as usual, such as `23 packages`."""
+    not_compared: list[str]
+    """What could not be compared, each with the reason."""
 
 
 class RunChart(TypedDict):

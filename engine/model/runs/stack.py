@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
 
 from engine.core.value import Value
 
@@ -52,6 +56,19 @@ class StackFrame(Value, frozen=True, kw_only=True):
     variables: tuple[StackVariable, ...]
     calls: tuple[str, ...]
 
+    @property
+    def failing_line(self) -> str:
+        """The source of the line that the frame had reached."""
+        index = self.line - self.first_line
+        return self.source[index] if 0 <= index < len(self.source) else ""
+
+    @property
+    def function_line(self) -> int:
+        """The line at which the frame's function begins, or else the first line of `source`."""
+        start = re.compile(rf"\s*(?:async )?def {re.escape(self.function)}\b")
+        lines = enumerate(self.source, self.first_line)
+        return next((number for number, text in lines if start.match(text)), self.first_line)
+
 
 class StackException(Value, frozen=True, kw_only=True):
     """An exception with its frames, outermost first."""
@@ -68,5 +85,13 @@ class Stack(Value, frozen=True, kw_only=True):
 
 
 def is_hidden(file_name: str) -> bool:
-    """Return whether a run's file is left out of lists."""
-    return file_name.startswith(f"{HIDDEN_FOLDER}/")
+    """Return whether a run's file is left out of lists. The name may begin with its step."""
+    return f"/{HIDDEN_FOLDER}/" in f"/{file_name}"
+
+
+def frame_in(detail: Mapping[str, Any]) -> StackFrame | None:
+    """Return the frame that a replay step describes, or None if it describes none."""
+    try:
+        return msgspec.convert(detail, StackFrame)
+    except msgspec.ValidationError:
+        return None

@@ -20,7 +20,7 @@ function row(step) {
   const spans = Object.entries(parts).map(([className, text]) => element("span", { className }, `${text} `))
   return element(
     "li",
-    { className: step.failed ? "failed" : "", step },
+    { className: `${step.kind} ${step.failed ? "failed" : ""}`, step },
     element("button", { className: "breakpoint", ariaLabel: `Breakpoint at step ${step.number}`, title: "Breakpoint (B)" }),
     element("button", { className: "step", title: parts.summary }, ...spans),
   )

@@ -22,7 +22,7 @@ def visible(words=""):
 
 
 def test_the_top_level_is_short():
-    assert len(visible()) <= 34
+    assert len(visible()) <= 35
 
 
 def test_every_declared_name_leads_to_its_command():

@@ -85,14 +85,15 @@ def window(app: AppTest) -> list[int]:
 
 
 @pytest.mark.parametrize("page", [RUN, "replay.replay"])
-def test_failed_run_leads_with_its_cause_and_its_new_lines(node: PageNode, page: str) -> None:
+def test_failed_run_leads_with_its_cause_and_its_changes(node: PageNode, page: str) -> None:
     job = command(node, page.partition(".")[0])
     app = node.pages.open(page, id=failed_run(node, job))
-    assert "no earlier successful run" in texts(app)
+    assert "no earlier success" in texts(app)
     logged_run(node, job, USUAL)
     run = failed_run(node, job)
     app = node.pages.open(page, id=run)
-    assert links(app, "cause") == links(app, "new_lines") == [(run, 1, 2_001, ERROR)]
+    assert links(app, "cause") == [(run, 1, 2_001, ERROR)]
+    assert "the last success" in texts(app)
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,9 @@ import sys
 
 import pytest
 
+from app.features.replay.downloads import download_session
 from tests.features.files.test_cluster import day, workers_of
+from tests.features.replay.editor import Editor
 from tests.kit.cluster import ROOT
 from tests.kit.fixtures.pages import pages_of
 from tests.kit.page_node import assert_rendered, unescaped_texts
@@ -163,12 +165,29 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
         assert [*project.files(run)] == ["orders/orders.parquet"]
 
         with pages_of(node.url) as pages:
-            app = pages.open("executions.execution", id=run["id"], run_tab="Stack")
+            app = pages.open("executions.execution", id=run["id"])
+            html = download_session(pages.client, run["id"], "html").decode()
         assert_rendered(app)
         shown = unescaped_texts(app) + "".join(each.proto.body for each in app.get("html"))
         for text in ("3 rows, 2 columns", "'admin:***'", '"failed"><span>17', day(2), "in pandas"):
             assert text in shown
-        assert KEY not in shown
+        assert (KEY in shown + html, "total (float64)" in html) == (False, True)
+
+        step = "--url", node.url, "run", "replay", "step", run["id"], "-w", "variables.day"
+        status, output = ctl(*step, "-b", "variables.frame.row_count == 3", typed="c\nl\n")
+        assert '>   17      return frame.groupby("hour")["amount"]' in output, output
+        assert (f'variables.day = "{day(2)}"' in output, "orders.parquet 3 rows" in output) == (
+            True,
+            True,
+        )
+
+        editor = Editor(node.url)
+        stopped = editor.open("exception", run=run["id"])
+        (top,) = editor.ask("stackTrace", threadId=stopped["threadId"], levels=1)["stackFrames"]
+        source = editor.ask("source", source=top["source"], sourceReference=0)["content"]
+        value = editor.ask("evaluate", expression="login", context="hover", frameId=top["id"])
+        assert (top["name"], top["line"], source) == ("frame hourly", 17, SALES)
+        assert (value["result"], editor.close()) == ("\"'admin:***'\"", 0)
 
         debug = "--url", node.url, "run", "debug", run["id"], "--secret", "shop-key=mine"
         status, output = ctl(*debug, typed="p [*frame], str(day), login\n")

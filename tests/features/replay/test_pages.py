@@ -22,17 +22,15 @@ from app.features.replay.downloads import download_session
 from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
-from pages.replay.comparison import highlight_change
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, pages_of
-from tests.kit.page_node import buttons, press, unescaped_texts
+from tests.kit.page_node import press, unescaped_texts
 from tests.kit.recordings import SECRET, attempt, failed, retried, step, succeeded
 from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.slow
 
 PAGE = "replay.replay"
-COMPARE = "Compare with the last success"
 
 
 def create_job(client: ApiClient, name: str, attempts: int) -> str:
@@ -113,10 +111,11 @@ def in_url(at: AppTest, name: str) -> list[str]:
     return [value] if isinstance(value, str) else list(value)
 
 
-def differences(at: AppTest) -> list[tuple[str, ...]]:
-    """Return the label, the other run's value and this run's value of each difference."""
-    tables = "".join(element.proto.body for element in at.get("html"))
-    return re.findall(r'<th scope="row">(.*?)</th><td>(.*?)</td><td>(.*?)</td>', tables)
+def changes(at: AppTest) -> list[str]:
+    """Return the rows of what has changed, as text."""
+    html = "".join(element.proto.body for element in at.get("html"))
+    rows = re.findall(r"<b>(.*?)</b><span>(.*?)</span>", html)
+    return [f"{label}: {re.sub('</?code>', '`', text)}" for label, text in rows]
 
 
 def upload(pages: Pages, content: bytes) -> AppTest:
@@ -183,48 +182,23 @@ def test_a_watch_shows_its_value_or_its_error(pages: Pages, run: str) -> None:
     assert in_url(at, "watch") == ["state.failures + 41"]
 
 
-def test_the_comparison_uses_the_last_success_that_the_page_offered(
+def test_a_run_is_compared_with_the_last_success_before_it_or_a_chosen_run(
     pages: Pages, module_node: ServedNode
 ) -> None:
     job = create_job(pages.client, "changed", 1)
-    *_, success, failure = (
-        record(module_node, pages.client, job, sample)
-        for sample in (succeeded(1), succeeded(1), failed(1))
-    )
-    at = pages.open(PAGE, id=failure)
+    hopeless = record(module_node, pages.client, job, failed(1))
     record(module_node, pages.client, job, succeeded(1))
-    press(at, COMPARE)
-    assert in_url(at, "other") == [success]
-    url = "http://127.0.0.1:9/run"
-    assert differences(at)[0] == (
-        "URL <small>step 3</small>",
-        f"{url}<mark></mark>",
-        f"{url}<mark>?token=***</mark>",
-    )
-    press(at, "Close")
-    assert (in_url(at, "other"), differences(at)) == ([], [])
-
-
-def test_a_job_that_never_succeeded_is_compared_with_another_run(
-    pages: Pages, module_node: ServedNode
-) -> None:
-    job = create_job(pages.client, "hopeless", 1)
-    first = record(module_node, pages.client, job, failed(1))
-    assert not [label for label in buttons(pages.open(PAGE, id=first)) if "Compare" in label]
-    second, third = (record(module_node, pages.client, job, failed(1)) for _ in range(2))
-    at = pages.open(PAGE, id=third)
-    press(at, "Compare with another run")
-    assert in_url(at, "other") == [second]
-    assert "ended in the same way" in unescaped_texts(at)
-    assert in_url(at.selectbox(key="replay_other").set_value(first).run(), "other") == [first]
-
-
-def test_a_long_value_is_shortened_around_its_change_and_stays_text() -> None:
-    same = "word " * 500
-    text = highlight_change(f"{same}<img> {same}", f"{same}z {same}")
-    assert text.startswith("…word")
-    assert "<mark>&lt;img&gt;</mark>" in text
-    assert len(text) < 300
+    pages.client.jobs.patch(job, {"timeout": "7s", "description": "<img>"})
+    failure = record(module_node, pages.client, job, failed(1))
+    record(module_node, pages.client, job, succeeded(1))
+    edits = [
+        "Definition: `timeout` is `7s` instead of `5m`.",
+        "Definition: `description` was changed.",
+    ]
+    status = "Response: The request got status 503 instead of status 200."
+    assert changes(pages.open(PAGE, id=failure)) == [edits[0], status, edits[1]]
+    assert changes(pages.open(PAGE, id=failure, other=hopeless)) == edits
+    assert "no earlier success" in unescaped_texts(pages.open(PAGE, id=hopeless))
 
 
 def test_a_failed_comparison_shows_an_error_and_the_steps(pages: Pages, run: str) -> None:
@@ -256,10 +230,7 @@ def test_a_workflow_lists_its_steps_and_is_compared_by_input_and_step(
     names = [step["name"] for step in listed(at)["steps"]]
     assert names == ["Schedule", "Preparation", "extract", "load", "Error"]
     assert listed(at)["step"] == 4
-    press(at, COMPARE)
-    inputs, failure, *_ = differences(at)
-    assert inputs == ("Input day <small>step 1</small>", "<mark>mon</mark>", "<mark>tue</mark>")
-    assert "of step load" in failure[0]
+    assert changes(at)[0] == "Inputs: `day` is `tue` instead of `mon`."
     press(at, "Replay this step")
     load = pages.client.workflows.read_run(workflow, run)["node_states"]["load"]
     assert pages.went == [("replay", {"id": load["execution_id"]})]

@@ -12,13 +12,14 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 
 from analytics.replay.expression import parse
+from analytics.replay.frames import variables_of
 from analytics.replay.state import Step
 from analytics.replay.view import View
 from app.client.api import ApiClient
 from app.features.replay.debugger import dap_arguments
 from app.features.replay.debugger.job_text import JobText
 from app.features.replay.debugger.loading import load
-from app.features.replay.debugger.stops import DEFAULT, FILTERS, BreakpointSet, Hit
+from app.features.replay.debugger.stops import DEFAULTS, FILTERS, BreakpointSet, Hit
 from app.features.replay.debugger.trail import Trail
 from app.features.replay.debugger.values import VariableTree, format_variable
 from app.features.replay.debugger.wire import Json
@@ -44,7 +45,7 @@ CAPABILITIES: Final = {
     "supportsDelayedStackTraceLoading": True,
     "supportsTerminateRequest": True,
     "exceptionBreakpointFilters": [
-        {"filter": name, "label": label, "description": about, "default": name == DEFAULT}
+        {"filter": name, "label": label, "description": about, "default": name in DEFAULTS}
         for name, (label, _, about) in FILTERS.items()
     ],
 }
@@ -346,18 +347,19 @@ class Adapter:
         )
         first = max(step_count - wanted.start_frame, 0)
         last = max(first - wanted.levels, 0) if wanted.levels else 0
-        source = self._source(run.document)
-        frames = [
-            {
-                "id": thread << STEP_BITS | step.number,
-                "name": self._name(thread, step.number),
-                "source": source,
-                "line": run.line(step) + self._first_line - 1,
-                "column": int(self._editor.columns_start_at1),
-                "canRestart": True,
-            }
-            for step in reversed(run.recording.steps[last:first])
-        ]
+        frames = []
+        for step in reversed(run.recording.steps[last:first]):
+            document, line = run.location(step)
+            frames.append(
+                {
+                    "id": thread << STEP_BITS | step.number,
+                    "name": self._name(thread, step.number),
+                    "source": self._source(document),
+                    "line": line + self._first_line - 1,
+                    "column": int(self._editor.columns_start_at1),
+                    "canRestart": True,
+                }
+            )
         return {"stackFrames": frames, "totalFrames": step_count}
 
     @_handles("scopes", dap_arguments.FrameArguments)
@@ -389,7 +391,9 @@ class Adapter:
     def _exception(self, _: dap_arguments.ThreadArguments) -> Json:
         thread, step = self._step_at(self._position)
         view = self._view(None)
-        reason = str(view.state.error or self._name(thread, step))
+        reason = str(
+            (view.step and view.step.error) or view.state.error or self._name(thread, step)
+        )
         body = (view.response or {}).get("body") or ""
         return {
             "exceptionId": reason,
@@ -423,6 +427,8 @@ class Adapter:
 
 def _hover_expression(word: str, view: View) -> str:
     """Map a word in a job document to a debugger expression: `url` to the request's URL."""
+    if word in (variables_of(view.step) or {}):
+        return f"variables.{word}"
     for name, message in (("request", view.request), ("response", view.response)):
         if word in (message or {}):
             return f"state.{name}.{word}"
@@ -439,6 +445,10 @@ def _step_label(step: Step) -> str:
             summary = format_variable(detail.get("status"))
         case "error":
             summary = step.error or ""
+        case "file":
+            summary = str(detail.get("name", ""))
+        case "frame":
+            summary = str(detail.get("function", ""))
         case "retry":
             summary = f"in {detail.get('wait_ms')} ms"
         case "schedule":

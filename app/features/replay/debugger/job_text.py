@@ -35,11 +35,11 @@ Other types of step point to the job's target.
 
 
 class JobText(NamedTuple):
-    """One version of a job as YAML text, with the line numbers of its fields.
+    """One version of a job as YAML with the line numbers of its fields, or a file of its code.
 
     Attributes:
-        path: a virtual file name. It ends in .yaml, so that editors recognize the format.
-        text: the YAML document.
+        path: a virtual file name. Its suffix lets editors recognize the format.
+        text: the document.
         lines: line numbers (from 1), keyed by field path.
         call: the path of the section that describes the job's target.
     """

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from analytics.replay.export import read_session
+from analytics.replay.frames import frame_of
 from analytics.replay.recording import Recording, recording_of
 from app.cli.documents import job_ref
 from app.client.api import ApiClient
@@ -79,7 +80,19 @@ class _RunLoader:
         if is_workflow and not node:
             yield from self._steps(job, run, document, f"{name}." if name else "")
         else:
-            yield Thread(name or str(facts["job_name"]), recording, document, node)
+            sources = dict(self._sources(job, version, recording, document))
+            yield Thread(name or str(facts["job_name"]), recording, document, node, sources)
+
+    def _sources(
+        self, job: str, version: int | None, recording: Recording, document: JobText
+    ) -> Iterator[tuple[str, JobText]]:
+        """Yield the files of a job's code in which a run has frames, as far as they still exist."""
+        for file in {frame.file for frame in filter(None, map(frame_of, recording.steps))}:
+            query = {"version": version, "name": file}
+            with suppress(NotFound):
+                data = b"".join(self._client.download(f"/api/v1/jobs/{job}/code/download", query))
+                path = f"{document.path.removesuffix('.yaml')}/{file}"
+                yield file, JobText(path, data.decode(errors="replace"), {}, ())
 
     def _steps(self, job: str, run: str, document: JobText, before: str) -> Iterator[Thread]:
         states = self._client.workflows.read_run(job, run)["node_states"]

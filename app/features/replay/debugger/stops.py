@@ -22,9 +22,14 @@ FILTERS: Final[Mapping[str, tuple[str, str, str]]] = {
         "Each response with status 400 or higher, even if the job accepts it.",
     ),
     "retry": ("Retries", "kind retry", "Each decision to retry."),
+    "exception": (
+        "Python exceptions",
+        'step.kind == "frame" and error != null',
+        "The line in which a job's code raised an uncaught exception.",
+    ),
 }
 """The exception filters offered to editors, each as label, breakpoint and description."""
-DEFAULT: Final = "failed"
+DEFAULTS: Final = ("failed", "exception")
 
 
 class Stop(NamedTuple):

@@ -8,28 +8,35 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
 from typing import NamedTuple
 
 from analytics.replay.breakpoints import Breakpoint, stops
+from analytics.replay.frames import frame_of
 from analytics.replay.recording import Recording
 from analytics.replay.state import Step
 from app.features.replay.debugger.job_text import JobText
 
 
 class Thread(NamedTuple):
-    """The run of one job in the debugger. `node` is its step in the workflow `document`."""
+    """The run of one job in the debugger. `node` is its step in the workflow `document`.
+
+    `sources` has the files of the job's code in which the run has recorded frames.
+    """
 
     name: str
     recording: Recording
     document: JobText
     node: str = ""
+    sources: Mapping[str, JobText] = {}
 
-    def line(self, step: Step) -> int:
-        """Return the line of the job document that a recorded step points to."""
-        return self.document.line_of(step, self.node)
+    def location(self, step: Step) -> tuple[JobText, int]:
+        """Return the document and the line that a recorded step points to."""
+        if (frame := frame_of(step)) and frame.file in self.sources:
+            return self.sources[frame.file], frame.line
+        return self.document, self.document.line_of(step, self.node)
 
 
 class Moment(NamedTuple):
@@ -59,8 +66,9 @@ class Trail:
 
     @property
     def documents(self) -> list[JobText]:
-        """The distinct job documents of all threads, in a stable order."""
-        return list({id(thread.document): thread.document for thread in self.threads}.values())
+        """The distinct job documents and source files of all threads, in a stable order."""
+        used = (each for run in self.threads for each in (run.document, *run.sources.values()))
+        return list({document.path: document for document in used}.values())
 
     def steps_taken(self, thread: int, position: int) -> int:
         """Return how many steps a debugger thread has taken at a position in the timeline."""
@@ -98,10 +106,8 @@ class Trail:
 
     def lines(self, document: JobText) -> list[int]:
         """Return the lines of a job document that recorded steps point to, in ascending order."""
-        lines = zip(self.threads, self._lines, strict=True)
-        return sorted(
-            set().union(*(by_line for thread, by_line in lines if thread.document is document))
-        )
+        places = (place for by_place in self._places for place in by_place)
+        return sorted({line for path, line in places if path == document.path})
 
     def matching_positions(
         self, conditions: Sequence[Breakpoint], document: JobText | None = None, line: int = 0
@@ -112,23 +118,24 @@ class Trail:
         """
         positions: list[int] = []
         for thread, run in enumerate(self.threads):
-            if document is not None and run.document is not document:
-                continue
-            steps = self._lines[thread].get(line, ()) if line else range(1, len(run.recording) + 1)
+            steps: Sequence[int] = range(1, len(run.recording) + 1)
+            if document is not None:
+                steps = self._places[thread].get((document.path, line), ())
             for condition in conditions:
                 steps = sorted({*stops(run.recording, condition)}.intersection(steps))
             positions += (self.position_of(thread, step) for step in steps)
         return sorted(positions)
 
     @cached_property
-    def _lines(self) -> list[dict[int, list[int]]]:
-        """For each debugger thread, the numbers of its recorded steps, by job document line."""
+    def _places(self) -> list[dict[tuple[str, int], list[int]]]:
+        """For each debugger thread, the numbers of its recorded steps, by document and line."""
         by_thread = []
         for thread in self.threads:
-            lines = defaultdict(list)
+            places = defaultdict(list)
             for step in thread.recording.steps:
-                lines[thread.line(step)].append(step.number)
-            by_thread.append(dict(lines))
+                document, line = thread.location(step)
+                places[document.path, line].append(step.number)
+            by_thread.append(dict(places))
         return by_thread
 
 

@@ -9,6 +9,7 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from analytics.replay.expression import KEYWORDS
+from analytics.replay.frames import variables_of
 from analytics.replay.view import View
 from app.features.replay.debugger.wire import Json
 
@@ -46,6 +47,7 @@ class VariableTree:
         step = {name: value for name, value in view.step.document().items() if name != "detail"}
         state = {name: value for name, value in view.summary().items() if name not in _APART}
         for name, inner in (
+            ("Variables", ExpandableValue(variables_of(view.step), "variables")),
             ("Detail", ExpandableValue(view.step.detail, "detail")),
             ("Request", ExpandableValue(view.request, "state.request")),
             ("Answer", ExpandableValue(view.response, "state.response")),

@@ -1,0 +1,145 @@
+"""Reads what runs have recorded, in the form in which they are compared. It blocks."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Final, cast
+
+import orjson
+
+from app.client.run_summary import is_workflow_run
+from app.features.executions.schemas import Execution
+from app.node.services import Services
+from engine.core.clock import from_datetime
+from engine.core.ids import ExecutionId, Instant
+from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.run_files import files_of, step_runs, with_steps
+from engine.history.readable import fetch_all
+from engine.history.storage.sqlfiles import sql
+from engine.model.runs.context import RunContext
+from engine.model.runs.reason import Reason
+from engine.model.runs.report import StoredFile
+from engine.model.runs.stack import is_hidden
+
+SUCCESSES_MAX: Final = 14
+"""How many successes show what is usual. For a daily job, they have each weekday twice."""
+SEARCHED_SUCCESSES: Final = 50
+STEP_RUNS_MAX: Final = 2_000
+"""Of a large workflow, only as many earlier runs are read as have this many runs of steps."""
+
+
+@dataclass(slots=True)
+class StepRecord:
+    """What a step or a plain job recorded. A fan-out has several runs, whose metrics add up."""
+
+    runs: list[Execution] = field(default_factory=list)
+    files: list[StoredFile] = field(default_factory=list)
+    metrics: dict[str, float] = field(default_factory=dict)
+    outputs: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def has_succeeded(self) -> bool:
+        return all(run["status"] == "success" for run in self.runs)
+
+    @property
+    def main_run(self) -> Execution:
+        """The first of its runs that did not succeed, or else its first run."""
+        return min(self.runs, key=lambda run: run["status"] == "success")
+
+
+@dataclass(frozen=True, slots=True)
+class RunRecord:
+    """A run with its steps by name. A plain job has one step, whose name is empty."""
+
+    run: Execution
+    context: RunContext
+    steps: dict[str, StepRecord]
+
+
+def started_us(run: Execution) -> Instant:
+    """Return when a run started. For one that did not, that is when it ended or was due."""
+    time = run["started_at"] or run["completed_at"] or run["scheduled_time"]
+    return from_datetime(datetime.fromisoformat(time))
+
+
+def successes_before(services: Services, run: Execution, until_us: Instant) -> list[Execution]:
+    """Return the latest successes of a run's job that Chronos ran itself, newest first.
+
+    A success whose result was marked as wrong does not count.
+    """
+    found, _, _ = services.queries.executions(
+        job_id=run["job_id"],
+        namespace=run["namespace"],
+        status="success",
+        until_us=until_us,
+        limit=SEARCHED_SUCCESSES,
+    )
+    successes, wrong_times = [], set[str]()
+    for each in cast("list[Execution]", found):
+        is_real = each["job_version"] and each["reason_code"] != Reason.MARKED_DONE
+        if each["reason_code"] == Reason.MARKED_WRONG:
+            wrong_times.add(each["scheduled_time"])
+        elif is_real and each["scheduled_time"] not in wrong_times and each["id"] != run["id"]:
+            successes.append(each)
+    return successes
+
+
+def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecord]:
+    """Return the records of some runs of one job. Of a large workflow, only the first are read."""
+    folders = _folders(services, runs[0])
+    runs = runs[: max(2, STEP_RUNS_MAX // max(1, len(folders)))]
+    folders |= with_steps(services.history, {run["id"]: run["id"] for run in runs[1:]})
+    ids = [*{*folders.values()}]
+    finished = runs
+    if any(map(is_workflow_run, runs)):
+        found, _, _ = services.queries.executions(ids=ids, limit=max(1, len(ids)))
+        finished = cast("list[Execution]", found)
+    # A sub-workflow may belong to another team, of which an alert must say nothing.
+    by_id = {run["id"]: run for run in finished if run["namespace"] == runs[0]["namespace"]}
+    files = defaultdict[ExecutionId, list[StoredFile]](list)
+    for stored in files_of(services.history, {run: run for run in by_id}):
+        if not is_hidden(stored.file.name):
+            files[stored.execution_id].append(stored.file)
+    metrics, outputs = _reported_values(services, [*by_id])
+
+    steps = {run["id"]: defaultdict[str, StepRecord](StepRecord) for run in runs}
+    for folder, run_id in sorted(folders.items()):
+        if run_id in by_id:
+            owner, *names = folder.split("/")
+            step = steps[owner]["/".join(name for name in names if not name.isdecimal())]
+            step.runs.append(by_id[run_id])
+            step.files += files[run_id]
+            step.outputs = outputs.get(run_id, {}) if len(step.runs) == 1 else {}
+            for name, value in metrics[run_id].items():
+                step.metrics[name] = step.metrics.get(name, 0.0) + value
+    contexts = contexts_of(services.history, [run["id"] for run in runs])
+    if still_open := services.view.execution(runs[0]["id"]):
+        contexts[still_open.id] = still_open.full_context
+    return [
+        RunRecord(run, contexts.get(run["id"], RunContext()), dict(steps[run["id"]]))
+        for run in runs
+    ]
+
+
+def _folders(services: Services, run: Execution) -> dict[str, ExecutionId]:
+    """Return the runs of a run's steps as `RUN/STEP`. An open workflow has those that ended."""
+    still_open, folders = services.view.execution(run["id"]), {run["id"]: run["id"]}
+    if still_open and is_workflow_run(run):
+        work = still_open.full_context.work
+        steps = step_runs(services.history, run["id"], still_open.replay_of, work)
+        folders = {f"{run['id']}/{step.folder}": step.execution_id for step in steps}
+    return with_steps(services.history, folders)
+
+
+def _reported_values(
+    services: Services, ids: list[ExecutionId]
+) -> tuple[dict[ExecutionId, dict[str, float]], dict[ExecutionId, dict[str, Any]]]:
+    """Return the metrics and the outputs of runs."""
+    metrics = defaultdict[ExecutionId, dict[str, float]](dict)
+    for run, name, value in fetch_all(services.history, sql("metrics_of_runs"), {"ids": ids}):
+        metrics[run][name] = value
+    rows = fetch_all(services.history, sql("outputs_of_runs"), {"ids": ids})
+    return metrics, {run: orjson.loads(text or "{}") for run, text in rows}

@@ -1,0 +1,140 @@
+"""What has changed since the last success, for runs with given reports."""
+
+import pytest
+from msgspec import structs
+
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.store import LogId
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import AttemptReport, LogSummary, StoredFile
+from engine.model.runs.tables import TableColumn, TableProfile
+from engine.state.messages.executions import RecordExecutions
+from tests.features.notifications.test_rendering import about, render
+
+JOB = {
+    "name": "load",
+    "schedule": "@yearly",
+    "inputs": {"region": "eu", "day": "2027-01-01"},
+    "command": {"run": "load", "env": {"DB": "${secret:db}"}},
+}
+
+
+def orders(rows=1_000, name="orders.parquet", **columns):
+    """Return a table. Each column is given as its type, or as its number of missing values."""
+    described = (
+        TableColumn(name=name, type=value)
+        if isinstance(value, str)
+        else TableColumn(name=name, type="DOUBLE", missing=value)
+        for name, value in {"id": "BIGINT", **(columns or {"amount": 0})}.items()
+    )
+    table = TableProfile(rows=rows, columns=tuple(described))
+    return StoredFile(name=name, size_bytes=9, digest="a" * 64, table=table)
+
+
+class Job:
+    """Runs the job `load`, and reads the changes of its runs."""
+
+    def __init__(self, door, client):
+        self.door, self.client = door, client
+
+    async def call(self, method, path, body=None):
+        response = await self.client.request(method, f"/api/v1/{path}", json=body)
+        assert response.is_success, response.text
+        return response.json()["data"]
+
+    async def run(self, *files, error="", log="done", inputs=None, **values):
+        body = {"inputs": inputs or {}}
+        run = (await self.call("POST", "jobs/default/load/trigger", body))["id"]
+        self.door.begin(run)
+        at_us = self.door.store.view.execution(run).attempt_started_us
+        text = f"{log}\n{error}".encode()
+        frames = encode_text(text, at_us, Stream.STDOUT) + END
+        self.door.context.dispatch.logs.append(LogId(run, 1), frames)
+        report = AttemptReport(log=LogSummary(size_bytes=len(text)), cause_line=error)
+        report = report.with_values((name, str(value), "") for name, value in values.items())
+        result = AttemptResult(
+            execution_id=run,
+            attempt=1,
+            outcome=AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS,
+            started_us=at_us,
+            finished_us=at_us,
+            error="exit status 1" * bool(error),
+            report=structs.replace(report, files=files),
+        )
+        self.door.store.apply(RecordExecutions(results=(result,)))
+        return run
+
+    async def changes(self, run):
+        found = await self.call("GET", f"executions/{run}/changes")
+        return [change["text"] for change in found["changes"]]
+
+
+@pytest.fixture
+async def job(door, client):
+    job = Job(door, client)
+    await job.call("POST", "secrets", {"name": "db", "value": "the-first-value"})
+    await job.call("POST", "jobs", JOB)
+    for day, rows in enumerate((1_000, 1_100, 950, 1_050, 990), 1):
+        date = f"2027-01-0{day}"
+        table = orders(rows, f"orders-{date}.parquet")
+        await job.run(table, log=f"{rows} rows", inputs={"day": date}, auc=0.9 + day / 1000)
+    return job
+
+
+async def test_ordinary_variation_is_no_change(job):
+    run = await job.run(orders(1_200), log="1200 rows", inputs={"day": "2027-02-01"}, auc=0.89)
+    found = await job.call("GET", f"executions/{run}/changes")
+    assert found["changes"] == []
+    assert found["unchanged"] == ["definition", "inputs", "machine", "data", "log"]
+    assert found["not_compared"] == ["the program, because the job has no `code`"]
+
+
+@pytest.mark.parametrize(
+    ("table", "text"),
+    [
+        (
+            orders(total=0),
+            "lost the column `amount`, and gained `total`. It has 1,000 rows, as usual.",
+        ),
+        (orders(amount="VARCHAR"), "has `amount` as `VARCHAR` instead of `DOUBLE`."),
+        (orders(amount=3), "has 3 missing values in `amount`."),
+        (orders(0), "has 0 rows instead of 950 to 1,100."),
+        (orders(name="other.csv"), "is missing."),
+    ],
+)
+async def test_a_changed_table_is_described(job, table, text):
+    (change,) = await job.changes(await job.run(table, log="1 rows", auc=0.9))
+    assert text in change
+
+
+async def test_the_change_that_the_error_names_comes_first(job):
+    await job.call("PATCH", "jobs/default/load", {"timeout": "2h", "description": "Loads"})
+    failure = {"error": "KeyError: 'amount'", "log": "feed is `v2`", "inputs": {"region": "us"}}
+    run = await job.run(orders(total=0), auc=0.6, **failure)
+    first, *others = await job.changes(run)
+    assert first.startswith("`orders` lost the column `amount`")
+    assert others == [
+        "`region` is `us` instead of `eu`.",
+        "`timeout` is `2h` instead of `24h`.",
+        "`auc` is 0.6 instead of 0.901 to 0.905.",
+        "One new line: `feed is 'v2'`",
+        "`description` was changed.",
+    ]
+    message = await render(job.door, about(job.door, "load", execution_id=run))
+    assert f"Changed: {first} (data)\nAlso changed: {others[0]} (inputs)\n" in message.text
+    assert "Unchanged: machine\n" in message.text
+
+
+async def test_a_changed_secret_or_command_is_named_without_its_value(job):
+    await job.call("PATCH", "secrets/default/db", {"value": "the-second-value"})
+    await job.call("PATCH", "jobs/default/load", {"command": {"run": "load -p hunter2"}})
+    run = await job.run(error="FATAL: password authentication failed", log="1 rows")
+    assert await job.changes(run) == ["The secret `db` was changed.", "`command.run` was changed."]
+
+
+async def test_only_another_run_of_the_job_can_be_chosen(job):
+    first, second = await job.run(error="no"), await job.run(error="no", inputs={"region": "us"})
+    found = await job.call("GET", f"executions/{second}/changes?other={first}")
+    assert (found["compared_with"]["is_last_success"], len(found["changes"])) == (False, 1)
+    response = await job.client.get(f"/api/v1/executions/{first}/changes?other={first}")
+    assert response.status_code == 400
