@@ -111,6 +111,9 @@ monitoring/alerts:
   skip: {"name: plots": needs a mail server}
 monitoring/heartbeats:
   setup: export CHRONOS_API_KEY=$(chronosctl access key create cron --role admin)
+monitoring/changes:
+  setup: STATUS=503 job default/report && run default/report
+  replace: {exe_...: $(last 'exe_\w+')}
 monitoring/replay:
   setup: STATUS=503 job default/report && run default/report && echo '{}' > body.json
   replace: {exe_...: $(last 'exe_\w+'), exe_1f3a: $(last 'exe_\w+')}

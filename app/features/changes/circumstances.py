@@ -12,6 +12,7 @@ from app.features.changes.ranking import NEAR_ERROR, Change, Weight, words_of
 from app.features.changes.records import RunRecord, StepRecord, started_us
 from app.features.changes.usual import is_new_text
 from app.features.changes.wording import abridged, named, quoted
+from app.features.executions.schemas import Execution
 from app.node.services import Services
 from engine.core.clock import from_datetime
 from engine.history.queries.resource_versions import resource_history
@@ -23,13 +24,14 @@ from engine.model.runs.sealed import shown_inputs
 DIFF_CHARS_MAX: Final = 2_000
 _NOT_DEFINITION: Final = frozenset(
     {"id", "version", "created_at", "updated_at", "updated_by", "code", "enabled"}
-    | {"next_run", "last_run"}
+    | {"next_run", "last_run", "inputs"}
 )
+"""These say nothing about a run, or are compared on their own."""
 _HARMLESS: Final = frozenset(
     {"name", "description", "tags", "anomaly_sensitivity", "retry_policy", "position"}
-    | {"pause_after_failures", "missed_run_policy", "catch_up_window", "concurrency", "inputs"}
+    | {"pause_after_failures", "missed_run_policy", "catch_up_window", "concurrency"}
 )
-"""These rarely make a run fail. The values of inputs are compared on their own."""
+"""These rarely make a run fail."""
 _PLAIN_VALUES: Final = frozenset(
     {"timeout", "schedule", "timezone", "covers", "host", "user", "mode", "method", "directory"}
 )
@@ -93,11 +95,10 @@ def _text(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def rerun_changes(record: RunRecord, last: RunRecord) -> Iterator[Change]:
-    """Yield a change if only one of two runs was a rerun with a changed request."""
-    now, before = record.run.get("change") or {}, last.run.get("change") or {}
-    if fields := [name for name in {**before, **now} if now.get(name) != before.get(name)]:
-        subject = "This run" if now else "The compared run"
+def rerun_change(subject: str, rerun: Execution, original: Execution) -> Iterator[Change]:
+    """Yield a change if a rerun's request was edited."""
+    now, before = rerun.get("change") or {}, original.get("change") or {}
+    if fields := [name for name, value in now.items() if value != before.get(name)]:
         text = f"{subject} was a rerun that changed {named('field', fields)} of the request."
         yield Change("definition", text, Weight.CAUSE)
 
@@ -152,13 +153,13 @@ def machine_changes(record: RunRecord, earlier: Sequence[RunRecord]) -> Iterator
         if usual and (new := [node for node in machines(step) if node not in usual]):
             subject = quoted(name) if name else "It"
             now, before = (abridged([*map(quoted, nodes)]) for nodes in (new, sorted(usual)))
-            has_failed_there = not step.has_succeeded and step.main_run["node_id"] in new
-            yield Change(
-                "machine",
-                f"{subject} ran on {now} instead of {before}.",
-                Weight.CAUSE if has_failed_there else Weight.SYMPTOM,
-                evidence=NEAR_ERROR * (has_failed_there and _lacks_something(step)),
-            )
+            text = f"{subject} ran on {now} instead of {before}."
+            if step.has_succeeded or step.main_run["node_id"] not in new:
+                yield Change("machine", text, Weight.SYMPTOM)
+            elif _lacks_something(step):
+                yield Change("machine", text, Weight.CAUSE, evidence=NEAR_ERROR)
+            else:  # another machine rarely explains an error in the job's logic or data
+                yield Change("machine", text, Weight.DAMAGE + 0.25)
 
 
 def machines(step: StepRecord) -> list[str]:

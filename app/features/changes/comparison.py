@@ -17,7 +17,7 @@ from starlette.concurrency import run_in_threadpool
 from app.api.problems import Refusal, invalid
 from app.features.changes import circumstances, logs, results
 from app.features.changes.code import compare_code
-from app.features.changes.ranking import Failure, Findings, Weight, ranked
+from app.features.changes.ranking import Change, Failure, Findings, Weight, ranked
 from app.features.changes.records import (
     SUCCESSES_MAX,
     RunRecord,
@@ -154,7 +154,6 @@ class _Comparison:
         """Compare all but the upstream jobs."""
         findings, record, earlier = self.findings, self.record, self.earlier
         await self._compare_versions(failure)
-        findings.add(circumstances.rerun_changes(record, earlier[0]))
         has_inputs = record.context.inputs or earlier[0].context.inputs
         findings.add(
             circumstances.input_changes(record, earlier), otherwise="inputs" if has_inputs else ""
@@ -197,7 +196,16 @@ class _Comparison:
                 self.findings.unchanged += code.unchanged
         elif any(map(circumstances.machines, self.record.steps.values())):
             self.findings.not_compared.append("the program, because the job has no `code`")
-        self.findings.add(circumstances.definition_changes(before, after), otherwise="definition")
+        edits = [*circumstances.definition_changes(before, after), *await self._rerun_changes()]
+        self.findings.add(edits, otherwise="definition")
+
+    async def _rerun_changes(self) -> list[Change]:
+        changes: list[Change] = []
+        for subject, record in (("This run", self.record), ("The compared run", self.earlier[0])):
+            original_id = record.run["replay_of"]
+            if original_id and (original := await load_execution(self._services, original_id)):
+                changes += circumstances.rerun_change(subject, record.run, original)
+        return changes
 
     async def _code_of(self, config: dict[str, object]) -> Path | None:
         if not (code := cast("dict[str, str] | None", config.get("code"))):
@@ -230,6 +238,8 @@ class _Comparison:
         """Compare the upstream runs on which this run and the last success were built."""
         used, used_before = await self._upstream(self.record), await self._upstream(self.earlier[0])
         names = [name for name in used if name in used_before]
+        # Jobs that share a folder or a worker have the same changes, which are listed once.
+        own_texts = {change.text for change in self.findings.changes}
         for name in names[:UPSTREAM_JOBS_MAX]:
             run, last, changes = used[name], used_before[name], []
             if run["id"] != last["id"]:
@@ -242,9 +252,12 @@ class _Comparison:
                     for each in upstream.findings.changes
                     if each.weight > Weight.HARMLESS or each.new_columns
                 ]
+            if not changes:
+                self.findings.unchanged.append(f"the upstream job {quoted(name)}")
             self.findings.add(
-                (replace(change, text=f"In {quoted(name)}: {change.text}") for change in changes),
-                otherwise=f"the upstream job {quoted(name)}",
+                replace(change, text=f"In {quoted(name)}: {change.text}")
+                for change in changes
+                if change.text not in own_texts
             )
         if left_out := len(names[UPSTREAM_JOBS_MAX:]):
             reason = f"{counted(left_out, 'upstream job')}, because there are too many"

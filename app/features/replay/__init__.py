@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("changes", "executions", "files", "pipelines"),
+    requires=("executions", "files", "pipelines"),
     routes=(
         Routes(
             "api:router",

@@ -64,7 +64,10 @@ def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSch
         InvalidDocument: the time zone is unknown.
     """
     if len(phrase) > limits.ASSISTANT_QUESTION.maximum:
-        raise UnclearPhrase(f"describe the schedule in at most {limits.ASSISTANT_QUESTION.amount}")
+        raise UnclearPhrase(
+            f"describe the schedule in at most {limits.ASSISTANT_QUESTION.amount}",
+            example="every day at 6am",
+        )
     text = phrase.replace(TARGET, "").strip(" ,")
     written = ParsedSchedule(re.sub(r"^cron:?\s+", "", text, flags=re.IGNORECASE))
     if re.match(r"[@*\d]", written.schedule) and _is_valid(written, timezone):

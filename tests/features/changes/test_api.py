@@ -71,6 +71,7 @@ class Job:
 
 @pytest.fixture
 async def job(door, client):
+    door.store.view.cipher = door.context.keyring
     job = Job(door, client)
     await job.call("POST", "secrets", {"name": "db", "value": "the-first-value"})
     await job.call("POST", "jobs", JOB)
