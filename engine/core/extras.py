@@ -54,7 +54,7 @@ LIBRARIES: Final = {
     "traces": ("opentelemetry", "google", "grpc"),
     "mcp": ("mcp",),
     "plugins": ("wasmtime",),
-    "console": ("streamlit", "anyio", "starlette"),
+    "console": ("streamlit", "anyio", "pygments", "starlette"),
 }
 """The libraries of each extra. A shared library is attributed to the first extra listed."""
 

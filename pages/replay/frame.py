@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from html import escape
 from pathlib import Path
 from typing import Final
 
 import streamlit as st
+from pygments.lexers.python import PythonLexer
 
 from app.console.widgets.format import code_span, plain
 from engine.core.english import counted
@@ -17,6 +18,13 @@ from pages.files.results import STYLE as RESULTS_STYLE
 from pages.files.table import show_table
 
 STYLE: Final = Path(__file__).with_suffix(".css")
+_TOKEN_CLASSES: Final = {
+    "Token.Keyword": "keyword",
+    "Token.Operator.Word": "keyword",
+    "Token.Literal.String": "string",
+    "Token.Comment": "comment",
+}
+"""The CSS classes for Pygments' kinds of token, which include the kinds below them."""
 
 
 def show_frame(frame: StackFrame, new_columns: Collection[str]) -> None:
@@ -43,13 +51,28 @@ def show_frame(frame: StackFrame, new_columns: Collection[str]) -> None:
 def _source(frame: StackFrame) -> None:
     rows = "".join(
         f'<div class="{"failed" if number == frame.line else ""}">'
-        f"<span>{number}</span>{escape(text)}</div>"
-        for number, text in enumerate(frame.source, frame.first_line)
+        f'<span class="number">{number}</span>{html}</div>'
+        for number, html in enumerate(_highlighted(frame.source), frame.first_line)
     )
     label = escape(f"Source of {frame.file}, which failed in line {frame.line}")
     st.html(
         f'<div class="stack-source" tabindex="0" role="region" aria-label="{label}">{rows}</div>'
     )
+
+
+def _highlighted(source: Sequence[str]) -> list[str]:
+    """Return each line of Python as HTML. A string can span several lines."""
+    lines = [""]
+    for _, token, text in PythonLexer().get_tokens_unprocessed("\n".join(source)):
+        styles = (name for kind, name in _TOKEN_CLASSES.items() if str(token).startswith(kind))
+        style = next(styles, "")
+        first, *others = (
+            f'<span class="{style}">{escape(part)}</span>' if style else escape(part)
+            for part in text.split("\n")
+        )
+        lines[-1] += first
+        lines += others
+    return lines if source else []
 
 
 def _table(name: str, table: StackTable, new_columns: Collection[str]) -> None:
