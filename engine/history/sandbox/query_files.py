@@ -35,6 +35,8 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         super().__init__()
         self._paths: dict[str, Path] = {}
         self._inodes: dict[str, int] = {}
+        self._tables: set[str] = set()
+        """A run's file is stored under its hash, so only an equal file can replace it."""
         self._problems: dict[str, str] = {}
         self.problem = ""
         """Why a file that the query needed could not be opened."""
@@ -52,6 +54,7 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         )
         name = f"{ROOT}{folders}{len(self._paths)}.{table_format(file.name)}"
         self._paths[name] = Path(file.path)
+        self._tables.add(name)
         if file.problem:
             self._problems[name] = file.problem
         return name
@@ -71,7 +74,7 @@ class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no typ
         except OSError as error:  # its message has the real path
             raise type(error)(error.errno, error.strerror, path) from None
         inode = os.fstat(file.fileno()).st_ino
-        if self._inodes.setdefault(path, inode) != inode:
+        if path not in self._tables and self._inodes.setdefault(path, inode) != inode:
             # It was rewritten since DuckDB read its layout. This has the query repeated.
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
         return file

@@ -3,6 +3,7 @@
 import pytest
 
 from engine.core.files import write_atomically
+from engine.history.sandbox.protocol import TableFile
 from engine.history.sandbox.query_files import QueryFiles
 
 
@@ -14,3 +15,12 @@ def test_a_file_that_is_rewritten_during_a_query_counts_as_gone(tmp_path):
     write_atomically(path, b"redacted")
     with pytest.raises(FileNotFoundError):
         files.open(name)
+
+
+def test_a_runs_file_can_be_stored_again_during_a_query(tmp_path):
+    path, files = tmp_path / "hash", QueryFiles()
+    path.write_bytes(b"same")
+    name = files.add_table(TableFile(path=str(path), name="orders.parquet"))
+    assert files.info(name)["size"] == 4
+    write_atomically(path, b"same")
+    assert files.info(name)["size"] == 4
