@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections import Counter
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Final
 
 from analytics.replay.state import Step
 from engine.core.english import counted
-from engine.model.runs.stack import StackFrame, StackTable, frame_in
+from engine.model.runs.stack import StackColumn, StackFrame, StackTable, frame_in
+
+_CONSTANTS: Final = {"True": True, "False": False, "None": None}
+_NUMBER: Final = re.compile(r"-?(?:0|[1-9][0-9]{0,17})(?:\.[0-9]+)?(?:e[-+][0-9]{1,2})?")
+_NUMERIC_TYPE: Final = re.compile(r"(?i)u?int|float|double|decimal|bool")
 
 
 def frame_of(step: Step | None) -> StackFrame | None:
@@ -17,22 +23,43 @@ def frame_of(step: Step | None) -> StackFrame | None:
 
 
 def variables_of(step: Step | None) -> dict[str, Any] | None:
-    """Return a frame's variables by name: each a text, or a table with its size and first rows."""
+    """Return a frame's variables by name: each a value, or a table with its size and first rows."""
     if (frame := frame_of(step)) is None:
         return None
     return {
-        variable.name: _table_value(variable.table) if variable.table else variable.summary
+        variable.name: (
+            _table_value(variable.table) if variable.table else _value(variable.summary)
+        )
         for variable in frame.variables
     }
 
 
+def _value(summary: str) -> Any:
+    """Return the text, number or constant that a summary shows, or else the summary.
+
+    >>> [*map(_value, ("'7'", "7", "-0.5", "True", "None", "nan", "2027-01-01", "[1, 2]"))]
+    ['7', 7, -0.5, True, None, 'nan', '2027-01-01', '[1, 2]']
+    """
+    if len(summary) > 1 and summary[0] == summary[-1] == "'":
+        return summary[1:-1]
+    return json.loads(summary) if _NUMBER.fullmatch(summary) else _CONSTANTS.get(summary, summary)
+
+
 def _table_value(table: StackTable) -> dict[str, Any]:
-    names = [column.name for column in table.columns]
+    def cell(column: StackColumn, text: str) -> Any:
+        return _value(text) if _NUMERIC_TYPE.match(column.type) else text
+
     return {
         "row_count": table.row_count,
         "column_count": table.column_count,
         "columns": {column.name: column.type for column in table.columns},
-        "rows": [dict(zip(names, row, strict=False)) for row in table.rows],
+        "rows": [
+            {
+                column.name: cell(column, text)
+                for column, text in zip(table.columns, row, strict=False)
+            }
+            for row in table.rows
+        ],
     }
 
 

@@ -16,6 +16,7 @@ from typing import Any, Final
 from analytics.replay.state import EMPTY, State, Step, evolve
 from engine.model.credentials.redaction import (
     HIDDEN,
+    NAME_SUFFIX_LENGTH,
     is_secret_reference,
     is_sensitive,
     redacted_body,
@@ -41,6 +42,8 @@ CHECKPOINT_EVERY: Final = 256
 MIN_ERROR_STATUS: Final = 400
 
 _PAIR: Final = re.compile(r'("((?:[^"\\]|\\.){1,100})"\s*:\s*)("(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*)')
+_PYTHON_STRING: Final = re.compile(r"""(["'])((?:(?!\1)[^\\]|\\.)*+)(\1?)""")
+_ASSIGNED_NAME: Final = re.compile(r"""(?<![\w-])([\w-]++)["'\]]*+\s*+[:=]\s*+[a-z]?$""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,7 +217,31 @@ def redact_detail(detail: Mapping[str, Any]) -> dict[str, Any]:
 def _redact_part(path: Path, part: Any, is_whole: bool) -> Any:
     if is_whole or is_sensitive(str(path[-1])):  # in a recording, also a plain `key`
         return part if is_secret_reference(part) else HIDDEN
+    if path[0] == "source" or (path[0] == "variables" and path[-1] == "summary"):
+        return redact_python(part)
     return redacted_url(part) if path[-1] == "url" else redact_recorded_text(part)
+
+
+def redact_python(text: str) -> str:
+    """Redact the strings in a frame's line of source or in a value, and keep all the rest.
+
+    >>> redact_python("connect(password='a', url='pg://u:p@db', key=len)")
+    "connect(password='***', url='pg://***@db', key=len)"
+    >>> redact_python("{'X-Api-Key': 'a', 'q': 'token=b', 'n': 1}")
+    "{'X-Api-Key': '***', 'q': 'token=***', 'n': 1}"
+    """
+
+    def redact(string: re.Match[str]) -> str:
+        opening, content, closing = string.groups()
+        name = _ASSIGNED_NAME.search(
+            text[max(0, string.start() - NAME_SUFFIX_LENGTH) : string.start()]
+        )
+        if name and is_sensitive(name[1]):
+            return f"{opening}{HIDDEN}{closing}"
+        redacted = redacted_url(content) if "://" in content else redact_recorded_text(content)
+        return f"{opening}{redacted}{closing}"
+
+    return _PYTHON_STRING.sub(redact, text)
 
 
 def redact_recorded_text(text: str) -> str:

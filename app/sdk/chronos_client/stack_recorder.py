@@ -38,8 +38,10 @@ _PRINTED: Final = (type(None), bool, float, complex, Decimal, timedelta, PosixPa
 _BRACKETS: Final[dict[type, str]] = {list: "[]", tuple: "()", set: "{}", frozenset: "{}"}
 _DEFINITIONS: Final = (ModuleType, FunctionType, BuiltinFunctionType, type)
 _CREDENTIAL: Final = re.compile(
-    r"(?i)passw|pwd$|secret|token$|credential|(api|access|private)_?key"
+    r"(?i)passw|pwd$|secret|token$|credential|authorization|cookie$|(api|access|private)[_-]?key"
 )
+_EMBEDDED_PASSWORD: Final = re.compile(r"(?i)://[^/\s:@]*:[^/\s]+@|\b(password|pwd)=")
+"""Matches a URL or a connection string with a password."""
 
 
 class _OutOfTime(BaseException):
@@ -181,11 +183,18 @@ def _whole(text: str, chars_max: int) -> str:
     return text if len(text) <= chars_max else f"({len(text):,} characters)"
 
 
+def _text(value: str, quote: str = "") -> str:
+    """Return a string's value, unless it is long or contains a password."""
+    if len(value) > TEXT_CHARS_MAX:
+        return _whole(value, 0)
+    return HIDDEN if _EMBEDDED_PASSWORD.search(value) else f"{quote}{value}{quote}"
+
+
 def _summary(value: Any, depth: int = 2) -> str:
     """Describe a value of a known type. Of any other, only the type is known."""
     kind = type(value)
     if kind is str:
-        return f"'{value}'" if len(value) <= TEXT_CHARS_MAX else _whole(value, 0)
+        return _text(value, "'")
     if kind in (bytes, bytearray):
         return f"({len(value):,} bytes)"
     if kind is int:
@@ -249,7 +258,7 @@ def _table_of(shape: Any, names: Any, types: Any, rows: Any) -> dict[str, Any]:
 
     def cell(name: str, value: Any) -> str:
         is_plain = type(value) is str and not _CREDENTIAL.search(name)
-        return _whole(value, TEXT_CHARS_MAX) if is_plain else _member(name, value, 1)
+        return _text(value) if is_plain else _member(name, value, 1)
 
     return {
         "row_count": shape[0],

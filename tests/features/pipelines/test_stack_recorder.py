@@ -95,6 +95,16 @@ def test_secrets_are_redacted_and_never_cut(fail, tmp_path):
     assert summaries(exception) == {"s": "'***'", "url": "(514 characters)", "password": "***"}
 
 
+def test_a_password_in_a_connection_string_or_header_is_not_recorded(fail):
+    source = "url = 'pg://u:p@db'; dsn = 'user=u password=p'; h = {'Authorization': 'a', 'n': 1}"
+    [exception] = fail(f"{source}\nraise ValueError")
+    assert summaries(exception) == {
+        "url": "***",
+        "dsn": "***",
+        "h": "{'Authorization': ***, 'n': 1}",
+    }
+
+
 def test_a_job_can_turn_values_or_everything_off(fail, monkeypatch):
     monkeypatch.setenv("CHRONOS_STACK", "off")
     assert fail("a = 1\nassert False") is None
