@@ -130,4 +130,9 @@ def _related_runs(console: Console, execution: types.ExecutionDetail, key: str) 
 def imported_under(execution: types.ExecutionDetail) -> str | None:
     """Return the label under which a run was imported, or None if it ran in this cluster."""
     kind, colon, label = execution["node_id"].partition(":")
-    return label if colon and kind == "import" else None
+    return label if colon and kind == "import" and not is_synthetic(execution) else None
+
+
+def is_synthetic(execution: types.ExecutionDetail) -> bool:
+    """Return whether the demo has recorded a run. Unlike other imports, it has a job version."""
+    return execution["node_id"].startswith("import:") and bool(execution.get("job_version"))

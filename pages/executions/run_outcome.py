@@ -18,7 +18,7 @@ from app.console.widgets.format import (
 )
 from app.console.widgets.reasons import link_reason
 from pages.executions.failure import show_cause
-from pages.executions.run_details import imported_under
+from pages.executions.run_details import imported_under, is_synthetic
 from pages.executions.run_table import FAILED, duration_ns, warnings_label
 from pages.executions.shown_run import RunSteps, ShownRun, read_run
 from pages.files.code_reference import describe_code
@@ -101,7 +101,8 @@ def _status_line(console: Console, execution: types.ExecutionDetail) -> str:
         plain(localize_timestamps(text, zone)) for text in (error, reason) if text
     ] or [""]
     warnings = f":orange-badge[{warnings_label(execution)}]" if execution.get("warnings") else ""
-    parts = [status_badge(execution["status"]), warnings, headline]
+    synthetic = ":gray-badge[synthetic]" if is_synthetic(execution) else ""
+    parts = [status_badge(execution["status"]), synthetic, warnings, headline]
     parts += (f":gray[{note}]" for note in notes)
     return " &nbsp; ".join(filter(None, parts))
 

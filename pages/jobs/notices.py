@@ -76,9 +76,10 @@ def job_notices(console: Console, job_ids: Sequence[str]) -> list[types.Notice]:
     return [notice for notice in distinct.values() if notice["kind"] != "review"]
 
 
-def show_notice(console: Console, notice: types.Notice) -> None:
-    """Show a notice on one line, with the link to where the user acts on it."""
+def show_notice(console: Console, notice: types.Notice, step: str = "") -> None:
+    """Show a notice of a job or its step on one line, with a link to its details."""
     kind, link = KINDS[notice["kind"]], notice_link(notice)
+    text = plain(f"{step}: {notice['text']}" if step else notice["text"])
     with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
-        st.markdown(f":{kind.color}-badge[{kind.label}] {plain(notice['text'])}", width="stretch")
+        st.markdown(f":{kind.color}-badge[{kind.label}] {text}", width="stretch")
         console.link(kind.action, link.page, **link.params)

@@ -33,7 +33,9 @@ def overview_tab(console: Console, shown: ShownJob) -> None:
     """Show how a job's runs went, and below that what it does and its comments."""
     job, missing = shown.job, None
     if shown.workflow:
-        show_missing_prerequisites(console, shown.workflow)
+        # The past runs of a disabled workflow matter more than how to make it run.
+        is_folded = not job["enabled"] and job["last_run"] is not None
+        show_missing_prerequisites(console, shown.workflow, is_folded=is_folded)
     elif missing := blocking_prerequisite(console, job):
         show_prerequisite(missing)
     if job.get("ping"):
@@ -57,6 +59,7 @@ def _days(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
     """Show the parts that change with each run, and leave the runs that they read in `recent`."""
     recent.refresh(console, shown)
     step_jobs = [*shown.step_jobs.values()][:STEPS_MAX]
+    step_names = {job_id: name for name, job_id in shown.step_jobs.items()}
     notices = job_notices(console, [shown.job["id"], *step_jobs])
     incidents = [notice for notice in notices if notice["kind"] == "incident"]
     incident = incidents[0] if len(incidents) == 1 else None
@@ -64,7 +67,7 @@ def _days(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
         is_failing = failure_banner(console, shown.job, recent, incident)
         for notice in notices:
             if not (is_failing and notice is incident):
-                show_notice(console, notice)
+                show_notice(console, notice, step_names.get(notice["job_id"], ""))
     day_grid(console, shown, recent)
     if not recent.runs:
         st.caption("This job has not run yet.")

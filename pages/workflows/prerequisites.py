@@ -19,16 +19,23 @@ _DECIDING_OPTIONS: Final = ("mode", "labels", "connection", "url")
 """Steps that agree in these options need the same setup, so the node is asked once for them."""
 
 
-def show_missing_prerequisites(console: Console, workflow: Mapping[str, Any]) -> None:
+def show_missing_prerequisites(
+    console: Console, workflow: Mapping[str, Any], *, is_folded: bool = False
+) -> None:
     """Show a warning for each missing prerequisite of a valid workflow's steps."""
     for missing, steps in _blocked_steps(console, workflow).items():
         names = plain(", ".join(steps[:NAMES_SHOWN]))
         if len(steps) > NAMES_SHOWN:
             names += f" and {len(steps) - NAMES_SHOWN:,} more"
         subject = f"The step {names}" if len(steps) == 1 else f"The steps {names}"
-        with st.container(border=True, gap="xsmall"):
-            text = f"**{subject} cannot run yet.** {missing.problem}"
-            st.warning(text, icon=":material/warning:")
+        title = f"{subject} cannot run yet."
+        if is_folded:
+            details = st.expander(title, icon=":material/warning:", type="compact")
+            details.markdown(missing.problem)
+        else:
+            details = st.container(border=True, gap="xsmall")
+            details.warning(f"**{title}** {missing.problem}", icon=":material/warning:")
+        with details:
             st.markdown(missing.instruction)
             st.code(missing.code, language=None, wrap_lines=True)
             st.markdown(manual_link(missing.topic))

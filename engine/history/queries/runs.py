@@ -183,18 +183,21 @@ class RunQueries:
                 row
                 for position in sorted(run_positions(db, execution_id))
                 for row in db.execute(
-                    f"SELECT {_COLUMNS} FROM executions WHERE raft_index = ? AND raft_pos = ?",  # noqa: S608  # values are bound
+                    f"SELECT {_COLUMNS}, epoch_us(recorded_at) FROM executions "  # noqa: S608  # values are bound
+                    "WHERE raft_index = ? AND raft_pos = ?",
                     position,
                 ).fetchall()
                 if row[2] == execution_id
             ]
             if not rows:
                 return None
-            document = _documents(db, rows[-1:])[0]
-            started, completed = rows[-1][_STARTED], rows[-1][_COMPLETED]
+            row, recorded = rows[-1][:-1], rows[-1][-1]
+            document = _documents(db, [row])[0]
+            started, completed = row[_STARTED], row[_COMPLETED]
             since = max(0, started - CLOCK_SKEW_MAX_US) if started is not None else 0
-            until = completed + CLOCK_SKEW_MAX_US
-            values = {"execution_id": execution_id, "index": rows[-1][0]}
+            # An attempt can be recorded long after its end. Imports of version 0 have none.
+            until = max(completed + CLOCK_SKEW_MAX_US, recorded if document["job_version"] else 0)
+            values = {"execution_id": execution_id, "index": row[0]}
             document["metrics"] = dict(db.execute(sql("metrics_of_run"), values).fetchall())
         attempt_count = document["attempts"]
         return document | attempts_detail(self._history, execution_id, attempt_count, since, until)

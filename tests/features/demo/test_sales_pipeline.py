@@ -122,6 +122,9 @@ def test_the_last_night_failed_on_the_renamed_column(node: Node) -> None:
     assert "orders/orders.parquet" in [
         file["path"] for file in get(node, f"{path}/upstream")["files"]
     ]
+    data, log = get(node, f"executions/{run['id']}/changes")["changes"]
+    assert data["text"].startswith("`orders` lost the column `amount`, and gained `total`.")
+    assert log["text"] == "One new line in `orders`: `feed format is now v2`"
     (work,) = get(node, "work?outstanding=true&job=demo-data/sales")["work"]
     assert work["execution_id"] == run["id"]
 
