@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -140,7 +141,8 @@ def _announce_locking() -> None:
 def _report(folder: Path, packed: PackedCode) -> None:
     files, left_out, ignored = packed.selection
     size = file_size(sum(file.size for file in files))
-    count = packed.lock.count(b"[[packages]]")
+    # A lock can have several versions of a package, for different versions of Python.
+    count = len({*re.findall(rb'(?m)^\[\[packages]]\s+name = "(.+)"', packed.lock)})
     packages = f" and {counted(count, 'locked package')}" if count else ""
     print_notice(
         f"code {packed.code.digest[:12]}: {counted(len(files), 'file')} ({size}){packages} "

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Final, cast
 
@@ -20,13 +21,15 @@ from app.features.changes.code import compare_code
 from app.features.changes.ranking import Change, Failure, Findings, Weight, ranked
 from app.features.changes.records import (
     SUCCESSES_MAX,
+    Definitions,
     RunRecord,
+    read_definitions,
     read_records,
     started_us,
     successes_before,
 )
 from app.features.changes.schemas import RunChanges
-from app.features.changes.wording import quoted
+from app.features.changes.wording import named, quoted
 from app.features.executions.queries import find_execution, load_execution
 from app.features.executions.schemas import Execution
 from app.features.files.stacks import read_stack
@@ -98,7 +101,14 @@ async def _whole_run(services: Services, execution_id: str) -> Execution:
 
 
 async def _successes(services: Services, run: Execution) -> list[Execution]:
+    """Return a run's earlier successes: by the latest version, and then by the nearest date.
+
+    The latest of all can be the repair of a day that is long past.
+    """
     found = await run_in_threadpool(successes_before, services, run, started_us(run) + 1)
+    due = datetime.fromisoformat(run["scheduled_time"])
+    found.sort(key=lambda each: abs(datetime.fromisoformat(each["scheduled_time"]) - due))
+    found.sort(key=lambda each: each["job_version"], reverse=True)
     return found[:SUCCESSES_MAX]
 
 
@@ -110,12 +120,16 @@ def _date_of(services: Services, record: RunRecord) -> str:
 
 
 class _Comparison:
-    """Compares one run with earlier runs of its job, of which the newest is the first."""
+    """Compares one run with earlier runs of its job, of which the first is the main one."""
 
     def __init__(
-        self, services: Services, records: Sequence[RunRecord], step_logs: list[logs.StepLog]
+        self,
+        services: Services,
+        records: Sequence[RunRecord],
+        definitions: Definitions | None,
+        step_logs: list[logs.StepLog],
     ):
-        self._services, self._logs = services, step_logs
+        self._services, self._definitions, self._logs = services, definitions, step_logs
         self.record, *self.earlier = records
         self.findings = Findings()
 
@@ -124,14 +138,17 @@ class _Comparison:
         cls, services: Services, run: Execution, earlier: Sequence[Execution]
     ) -> _Comparison:
         records = await run_in_threadpool(read_records, services, [run, *earlier])
-        names = logs.steps_with_logs(records[0], records[1])
+        definitions = await run_in_threadpool(read_definitions, services, earlier[0], run)
+        if definitions and (renamed := definitions.renamed_step):
+            records[1:] = (record.with_step_renamed(*renamed) for record in records[1:])
+        runs = logs.comparable_logs(records[0], records[1])
         step_logs = [
-            await logs.read_step_log(services, name, records[0], records[1:])
-            for name in names[: logs.STEPS_MAX]
+            await logs.read_step_log(services, name, step_run, records[1:])
+            for name, step_run in runs[: logs.LOGS_MAX]
         ]
-        comparison = cls(services, records, step_logs)
-        if left_out := len(names[logs.STEPS_MAX :]):
-            reason = f"the logs of {counted(left_out, 'step')}, because there are too many"
+        comparison = cls(services, records, definitions, step_logs)
+        if left_out := len(runs[logs.LOGS_MAX :]):
+            reason = f"{counted(left_out, 'log')}, because there are too many"
             comparison.findings.not_compared.append(reason)
         return comparison
 
@@ -145,9 +162,7 @@ class _Comparison:
         stack = None
         with suppress(Refusal, NotReady):  # the log says most of it too
             stack = await read_stack(self._services, first["id"])
-        lines = (
-            line["text"] for log in self._logs if log.step.main_run is first for line in log.lines
-        )
+        lines = (line["text"] for log in self._logs if log.run is first for line in log.lines)
         return Failure(first.get("cause_line") or first["error"], lines, stack)
 
     async def compare(self, failure: Failure) -> None:
@@ -167,8 +182,10 @@ class _Comparison:
         self._compare_results()
         has_new_lines = any(log.total for log in self._logs)
         is_whole = all(log.is_whole for log in self._logs)
+        # The entries of a fan-out often have the same new line.
+        by_text = {change.text: change for log in self._logs for change in logs.log_change(log)}
         findings.add(
-            (change for log in self._logs for change in logs.log_change(log)),
+            by_text.values(),
             otherwise="log" if self._logs and is_whole and not has_new_lines else "",
         )
         if not is_whole:
@@ -176,15 +193,10 @@ class _Comparison:
 
     async def _compare_versions(self, failure: Failure) -> None:
         """Compare the definitions, the code and the packages."""
-        queries, runs = self._services.queries, (self.earlier[0].run, self.record.run)
-        versions = [
-            await run_in_threadpool(queries.version, run["job_id"], run["job_version"])
-            for run in runs
-        ]
-        if not (versions[0] and versions[1]):
+        if self._definitions is None:
             self.findings.not_compared.append("the definition and code, which cannot be read")
             return
-        before, after = versions[0]["config"], versions[1]["config"]
+        before, after = self._definitions
         if before.get("code") or after.get("code"):
             try:
                 paths = await self._code_of(before), await self._code_of(after)
@@ -219,13 +231,16 @@ class _Comparison:
             for name, step in self.record.steps.items()
             if (usual := [each.steps[name] for each in self.earlier if name in each.steps])
         ]
+        if new := [*self.record.steps.keys() - {name for name, _, _ in steps}]:
+            reason = f"the results of {named('step', sorted(new))}, which no success had"
+            self.findings.not_compared.append(reason)
         # An early step's change comes first, because those of later steps follow from it.
         steps.sort(key=lambda each: each[1].main_run["completed_at"] or "")
         has_files = any(step.files for _, step, _ in steps)
         has_metrics = any(step.metrics for _, step, _ in steps) and not has_files
         self.findings.add(
             (change for each in steps for change in results.data_changes(*each)),
-            otherwise="data" * has_files,
+            otherwise="the shape of the data" * has_files,  # the values are not compared
         )
         self.findings.add(
             (change for each in steps for change in results.metric_changes(*each)),

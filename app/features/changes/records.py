@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any, Final, cast
+from typing import Any, Final, NamedTuple, cast
 
 import orjson
+from msgspec import structs
 
 from app.client.run_summary import is_workflow_run
 from app.features.executions.schemas import Execution
@@ -58,6 +59,44 @@ class RunRecord:
     context: RunContext
     steps: dict[str, StepRecord]
 
+    def with_step_renamed(self, old: str, new: str) -> RunRecord:
+        """Return the record with a step's new name, also in its files and metrics."""
+        if (step := self.steps.get(old)) is None:
+            return self
+
+        def renamed(name: str) -> str:
+            return new + name[len(old) :] if name.partition(".")[0] == old else name
+
+        files = [structs.replace(file, name=renamed(file.name)) for file in step.files]
+        metrics = {renamed(name): value for name, value in step.metrics.items()}
+        outputs = {renamed(name): text for name, text in step.outputs.items()}
+        others = {name: other for name, other in self.steps.items() if name != old}
+        return replace(self, steps=others | {new: StepRecord(step.runs, files, metrics, outputs)})
+
+
+class Definitions(NamedTuple):
+    """The documents of a job at two of its runs."""
+
+    before: dict[str, Any]
+    after: dict[str, Any]
+
+    @property
+    def renamed_step(self) -> tuple[str, str] | None:
+        """The old and the new name, if a workflow has lost exactly one step and gained one."""
+        before, after = (
+            {*(job.get("dispatch") or {}).get("workflow", {}).get("nodes", ())} for job in self
+        )
+        lost, gained = before - after, after - before
+        return (lost.pop(), gained.pop()) if len(lost) == len(gained) == 1 else None
+
+
+def read_definitions(services: Services, earlier: Execution, run: Execution) -> Definitions | None:
+    """Return the definitions with which two runs ran, or None if one cannot be read."""
+    before, after = (
+        services.queries.version(each["job_id"], each["job_version"]) for each in (earlier, run)
+    )
+    return Definitions(before["config"], after["config"]) if before and after else None
+
 
 def started_us(run: Execution) -> Instant:
     """Return when a run started. For one that did not, that is when it ended or was due."""
@@ -79,7 +118,7 @@ def successes_before(services: Services, run: Execution, until_us: Instant) -> l
     )
     successes, wrong_times = [], set[str]()
     for each in cast("list[Execution]", found):
-        is_real = each["job_version"] and each["reason_code"] != Reason.MARKED_DONE
+        is_real = each["job_version"] and each["attempts"]  # neither imported nor marked as done
         if each["reason_code"] == Reason.MARKED_WRONG:
             wrong_times.add(each["scheduled_time"])
         elif is_real and each["scheduled_time"] not in wrong_times and each["id"] != run["id"]:

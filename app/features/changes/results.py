@@ -33,27 +33,27 @@ class _Table:
 
     Attributes:
         missing: for each column that all files have, its share of missing values.
-        types: the type of each of those that has a value.
+        kinds: for each of those that has a value, its kinds of value, each with a type's name.
+        part_rows: the number of rows of each file.
     """
 
     def __init__(self, profiles: Sequence[TableProfile]):
-        self.rows = sum(profile.rows for profile in profiles)
+        self.part_rows = [profile.rows for profile in profiles]
+        self.rows = sum(self.part_rows)
         self.layout = profiles[0].layout
         columns = defaultdict[str, list[int]](list)
-        self.types: dict[str, str] = {}
+        self.kinds: dict[str, dict[str, str]] = {}
         for profile in profiles:
             for column in profile.columns:
                 columns[column.name].append(column.missing)
                 if not profile.is_empty(column):
-                    self.types.setdefault(column.name, column.type)
+                    kind = value_kind(column.type, is_csv=self.layout is not None)
+                    self.kinds.setdefault(column.name, {})[kind] = column.type
         self.missing = {
             name: sum(counts) / (self.rows or 1)
             for name, counts in columns.items()
             if len(counts) == len(profiles)
         }
-
-    def kind(self, column: str) -> str:
-        return value_kind(self.types[column], is_csv=self.layout is not None)
 
 
 def data_changes(
@@ -127,16 +127,20 @@ def _table_change(
         clauses.append(f"has {abridged(others)}")
     earlier_rows = [each.rows for each in usual]
     has_unusual_rows = compares_rows and is_unusual(table.rows, earlier_rows)
-    if not (clauses or has_unusual_rows):
+    small_part = _small_part(table, usual) if compares_rows and not has_unusual_rows else ""
+    if not (clauses or has_unusual_rows or small_part):
         return
     sentences = [f"{subject} {', and '.join(clauses)}."] if clauses else []
     rows = f"{'It' if clauses else subject} has {counted(table.rows, 'row')}"
     if has_unusual_rows:
         sentences.append(f"{rows} instead of {usual_range(earlier_rows)}.")
+    elif small_part:
+        sentences.append(f"{rows}, but {small_part}.")
     elif compares_rows:
         sentences.append(f"{rows}, as usual.")
-    is_broken = lost or others or (has_unusual_rows and not table.rows)
-    weight = Weight.DAMAGE if has_unusual_rows else Weight.HARMLESS
+    has_other_size = has_unusual_rows or small_part
+    is_broken = lost or others or (has_other_size and not all(table.part_rows))
+    weight = Weight.DAMAGE if has_other_size else Weight.HARMLESS
     yield Change(
         "data",
         " ".join(sentences),
@@ -147,18 +151,28 @@ def _table_change(
     )
 
 
+def _small_part(table: _Table, usual: Sequence[_Table]) -> str:
+    """Describe the smallest file of a table, as from one entry of a fan-out, if it is unusual."""
+    rows, earlier = min(table.part_rows), [min(each.part_rows) for each in usual]
+    if rows < min(earlier) and is_unusual(rows, earlier):
+        count = len(table.part_rows)
+        return f"one of its {count:,} files has {rows:,} instead of at least {min(earlier):,}"
+    return ""
+
+
 def _damaged_columns(table: _Table, usual: Sequence[_Table]) -> Iterator[tuple[str, str]]:
     """Yield the columns with another type or with more missing values, each with a phrase."""
     for name, share in table.missing.items():
         shares = [each.missing[name] for each in usual if each.rows and name in each.missing]
-        typed = [each for each in usual if name in each.types]
+        before = {kind: text for each in usual for kind, text in each.kinds.get(name, {}).items()}
+        new = [text for kind, text in table.kinds.get(name, {}).items() if kind not in before]
         is_first_gap = share > 0 and len(shares) > 1 and not any(shares)
         if shares and (is_first_gap or share > max(shares) + NOTABLE_MISSING_SHARE):
             count = counted(round(share * table.rows), "missing value")
             yield name, f"{count if share < 1 else 'no values'} in {quoted(name)}"
-        elif typed and name in table.types and all(t.kind(name) != table.kind(name) for t in typed):
-            now, before = table.types[name], typed[0].types[name]
-            yield name, f"{quoted(name)} as {quoted(now)} instead of {quoted(before)}"
+        elif before and new:
+            old = next(iter(before.values()))
+            yield name, f"{quoted(name)} as {quoted(new[0])} instead of {quoted(old)}"
 
 
 def _layout_changes(table: _Table, last: _Table) -> Iterator[str]:

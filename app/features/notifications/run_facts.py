@@ -96,7 +96,7 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
         with suppress(TimeoutError):
             found = await asyncio.wait_for(find_new_lines(services, run_id), COMPARISON_S)
             new_lines = found["lines"] if found["state"] == "complete" else []
-    is_compared = run["status"] == "failed" and not has_unredacted_values
+    is_compared = run["status"] in ("failed", "unknown") and not has_unredacted_values
     changes, unchanged = await _changes(services, run_id) if is_compared else ((), ())
     zone = context.timezone or run["timezone"] or "UTC"
     job = services.view.job(run["job_id"])

@@ -58,6 +58,7 @@ class Job:
             outcome=AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS,
             started_us=at_us,
             finished_us=at_us,
+            status_code=int(bool(error)),
             error="exit status 1" * bool(error),
             report=structs.replace(report, files=files),
         )
@@ -86,7 +87,7 @@ async def test_ordinary_variation_is_no_change(job):
     run = await job.run(orders(1_200), log="1200 rows", inputs={"day": "2027-02-01"}, auc=0.89)
     found = await job.call("GET", f"executions/{run}/changes")
     assert found["changes"] == []
-    assert found["unchanged"] == ["definition", "inputs", "machine", "data", "log"]
+    assert found["unchanged"] == ["definition", "inputs", "machine", "the shape of the data", "log"]
     assert found["not_compared"] == ["the program, because the job has no `code`"]
 
 
@@ -124,6 +125,37 @@ async def test_the_change_that_the_error_names_comes_first(job):
     message = await render(job.door, about(job.door, "load", execution_id=run))
     assert f"Changed: {first} (data)\nAlso changed: {others[0]} (inputs)\n" in message.text
     assert "Unchanged: machine\n" in message.text
+
+
+async def test_a_chained_traceback_is_no_change_of_the_log(job):
+    traceback = "Traceback (most recent call last):\n  File 'a.py', line 1\nKeyError: 'x'"
+    log = f"1 rows\nretrying\n{traceback}\n\nThe above was the cause\n\n{traceback}\nof two lines"
+    assert await job.changes(await job.run(log=log, error="KeyError: 'x'")) == [
+        "One new line: `retrying`"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("part", "text"),
+    [
+        ({"rows": 0}, "one of its 4 files has 0 instead of at least 1,000."),
+        ({"amount": "VARCHAR"}, "has `amount` as `VARCHAR` instead of `DOUBLE`."),
+    ],
+)
+async def test_one_file_of_a_table_can_differ(job, part, text):
+    *others, last = (f"parts-2027-01-0{day}.parquet" for day in range(1, 5))
+    same = [orders(name=name) for name in others]
+    for _ in range(2):
+        await job.run(*same, orders(name=last))
+    (change,) = await job.changes(await job.run(*same, orders(name=last, **part)))
+    assert text in change
+
+
+async def test_a_run_that_was_marked_as_done_is_no_success(job):
+    success, failure = await job.run(), await job.run(error="no")
+    await job.call("POST", f"executions/{failure}/mark-done", {"note": "loaded by hand"})
+    found = await job.call("GET", f"executions/{await job.run(error='no')}/changes")
+    assert found["compared_with"]["execution_id"] == success
 
 
 async def test_a_changed_secret_or_command_is_named_without_its_value(job):

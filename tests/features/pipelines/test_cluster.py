@@ -169,7 +169,13 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
             html = download_session(pages.client, run["id"], "html").decode()
         assert_rendered(app)
         shown = unescaped_texts(app) + "".join(each.proto.body for each in app.get("html"))
-        for text in ("3 rows, 2 columns", "'admin:***'", '"failed"><span>17', day(2), "in pandas"):
+        for text in (
+            "3 rows, 2 columns",
+            "'admin:***'",
+            '"failed"><span class="number">17',
+            day(2),
+            "in pandas",
+        ):
             assert text in shown
         assert (KEY in shown + html, "total (float64)" in html) == (False, True)
 
@@ -187,7 +193,7 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
         source = editor.ask("source", source=top["source"], sourceReference=0)["content"]
         value = editor.ask("evaluate", expression="login", context="hover", frameId=top["id"])
         assert (top["name"], top["line"], source) == ("frame hourly", 17, SALES)
-        assert (value["result"], editor.close()) == ("\"'admin:***'\"", 0)
+        assert (value["result"], editor.close()) == ('"admin:***"', 0)
 
         debug = "--url", node.url, "run", "debug", run["id"], "--secret", "shop-key=mine"
         status, output = ctl(*debug, typed="p [*frame], str(day), login\n")
@@ -200,3 +206,25 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
 
         project.ctl("apply", "-f", project.folder / "sales.py")
         assert project.files(project.repair("sales"))["chart/chart.png"].startswith(b"\x89PNG")
+
+
+def test_a_renamed_step_is_compared_with_the_nearest_day(tmp_path, ctl):
+    with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
+        project = Project(tmp_path / "project", node := nodes.leader())
+        source = """
+from chronos_client import Pipeline
+shop = Pipeline("shop", schedule="@daily", covers="previous-day", enabled=False)
+@shop.step
+def customers(files):
+    (files / "customers.csv").write_text("id,spend\\n1,2\\n")
+"""
+        renamed = source.replace("customers", "clients").replace("spend", "total")
+        for text, ages in ((source, (3, 20)), (renamed, (2,))):
+            project.write({"shop.py": text})
+            project.ctl("apply", "-f", project.folder / "shop.py")
+            for age in ages:
+                project.ctl("job", "run", "shop", "--date", day(age), "--wait", "10m")
+        found = node.request("GET", f"/api/v1/executions/{project.latest('shop')['id']}/changes")
+        assert found["compared_with"]["date"] == day(3)
+        (data,) = (change["text"] for change in found["changes"] if change["aspect"] == "data")
+        assert data.startswith("`clients` lost the column `spend`, and gained `total`.")
