@@ -7,6 +7,7 @@ number or the node's own name; every value comes from the event.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from itertools import chain
 from typing import Any, Final
 
 from msgspec import UNSET
@@ -123,11 +124,10 @@ def _recorded_events(committed: Committed) -> Sequence[Event]:
     """Return the events of a log entry, with those of imported workflow runs unwrapped."""
     if WorkflowRunsImported not in committed.event_types:
         return committed.events
-    return [
-        inner
-        for event in committed.events
-        for inner in (event.ends if isinstance(event, WorkflowRunsImported) else (event,))
-    ]
+    events: list[Event] = []
+    for event in committed.events:
+        events += chain(*event.ends) if isinstance(event, WorkflowRunsImported) else (event,)
+    return events
 
 
 def estimate_row_count(committed: Committed) -> int:

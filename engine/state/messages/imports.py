@@ -120,7 +120,7 @@ class WorkflowRunsImported(Event, frozen=True, kw_only=True):
 
     label: str
     index: int
-    ends: tuple[AttemptEnded | ExecutionEnded, ...]
+    ends: tuple[tuple[AttemptEnded, ExecutionEnded], ...]
 
 
 class DeleteHistory(Command, frozen=True, kw_only=True):

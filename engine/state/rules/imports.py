@@ -88,14 +88,14 @@ def import_workflow_runs(state: State, command: ImportWorkflowRuns, context: Con
     runs = [
         run for run in command.runs if not last or run.execution.scheduled_us > last.scheduled_us
     ]
-    ends: list[AttemptEnded | ExecutionEnded] = []
+    ends: list[tuple[AttemptEnded, ExecutionEnded]] = []
     for run in runs:
         part = run.execution.part
         job = step_job(workflow, part.node) if part else workflow
         if job is None or job.id != run.execution.job_id:
             message = f"{run.execution.id} is not a run of the workflow or of one of its steps"
             return Rejected(code="VALIDATION_ERROR", message=message, field="runs")
-        ends += _end_events(job, run)
+        ends.append(_end_events(job, run))
     if ends:
         yield WorkflowRunsImported(label=command.label, index=context.index, ends=tuple(ends))
     return Accepted(value=len(runs))
@@ -115,8 +115,8 @@ def _end_events(job: Job, run: RecordedRun) -> tuple[AttemptEnded, ExecutionEnde
 @evolves(WorkflowRunsImported)
 def workflow_runs_imported(state: State, event: WorkflowRunsImported) -> None:
     """Update the workflow's latest run and its health, as the runs themselves would have."""
-    for end in event.ends:
-        if isinstance(end, ExecutionEnded) and end.execution.part is None:
+    for _, end in event.ends:
+        if end.execution.part is None:
             record_end(state, end, is_injected=False)
     runs_imported(state, event)
 
