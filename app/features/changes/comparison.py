@@ -29,6 +29,7 @@ from app.features.changes.records import (
     successes_before,
 )
 from app.features.changes.schemas import RunChanges
+from app.features.changes.step_values import value_changes
 from app.features.changes.wording import named, quoted
 from app.features.executions.queries import find_execution, load_execution
 from app.features.executions.schemas import Execution
@@ -179,7 +180,7 @@ class _Comparison:
         findings.add(
             circumstances.machine_changes(record, earlier), otherwise="machine" * has_machines
         )
-        self._compare_results()
+        await self._compare_results()
         has_new_lines = any(log.total for log in self._logs)
         is_whole = all(log.is_whole for log in self._logs)
         # The entries of a fan-out often have the same new line.
@@ -225,7 +226,7 @@ class _Comparison:
         content = ContentId(Area.CODE, str(config["namespace"]), code["digest"])
         return await fetch_content(self._services.context, content, None, "the code")
 
-    def _compare_results(self) -> None:
+    async def _compare_results(self) -> None:
         steps = [
             (name, step, usual)
             for name, step in self.record.steps.items()
@@ -238,10 +239,16 @@ class _Comparison:
         steps.sort(key=lambda each: each[1].main_run["completed_at"] or "")
         has_files = any(step.files for _, step, _ in steps)
         has_metrics = any(step.metrics for _, step, _ in steps) and not has_files
-        self.findings.add(
-            (change for each in steps for change in results.data_changes(*each)),
-            otherwise="the shape of the data" * has_files,  # the values are not compared
-        )
+        data_changes: list[Change] = []
+        for name, step, usual in steps:
+            data_changes += results.data_changes(name, step, usual)
+            values = await value_changes(self._services, name, step, usual)
+            data_changes += values or ()
+            if values is None:
+                reason = f"the value of {quoted(name)}, because it is too large or gone"
+                self.findings.not_compared.append(reason)
+        # The values in tables and files are not compared.
+        self.findings.add(data_changes, otherwise="the shape of the data" * has_files)
         self.findings.add(
             (change for each in steps for change in results.metric_changes(*each)),
             otherwise="metrics" * has_metrics,

@@ -14,10 +14,11 @@ from msgspec import structs
 from app.client.run_summary import is_workflow_run
 from app.features.executions.schemas import Execution
 from app.node.services import Services
+from app.sdk.chronos_client.step_values import MANIFEST
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId, Instant
 from engine.history.queries.run_contexts import contexts_of
-from engine.history.queries.run_files import files_of, step_runs, with_steps
+from engine.history.queries.run_files import RunFile, files_of, step_runs, with_steps
 from engine.history.readable import fetch_all
 from engine.history.storage.sqlfiles import sql
 from engine.model.runs.context import RunContext
@@ -40,6 +41,8 @@ class StepRecord:
     files: list[StoredFile] = field(default_factory=list)
     metrics: dict[str, float] = field(default_factory=dict)
     outputs: dict[str, str] = field(default_factory=dict)
+    value: RunFile | None = None
+    """The file that describes what a pipeline's step has returned, unless it is a fan-out."""
 
     @property
     def has_succeeded(self) -> bool:
@@ -71,7 +74,8 @@ class RunRecord:
         metrics = {renamed(name): value for name, value in step.metrics.items()}
         outputs = {renamed(name): text for name, text in step.outputs.items()}
         others = {name: other for name, other in self.steps.items() if name != old}
-        return replace(self, steps=others | {new: StepRecord(step.runs, files, metrics, outputs)})
+        step = replace(step, files=files, metrics=metrics, outputs=outputs)
+        return replace(self, steps=others | {new: step})
 
 
 class Definitions(NamedTuple):
@@ -139,8 +143,11 @@ def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecor
     # A sub-workflow may belong to another team, of which an alert must say nothing.
     by_id = {run["id"]: run for run in finished if run["namespace"] == runs[0]["namespace"]}
     files = defaultdict[ExecutionId, list[StoredFile]](list)
+    values: dict[ExecutionId, RunFile] = {}
     for stored in files_of(services.history, {run: run for run in by_id}):
-        if not is_hidden(stored.file.name):
+        if stored.file.name == MANIFEST:
+            values[stored.execution_id] = stored
+        elif not is_hidden(stored.file.name):
             files[stored.execution_id].append(stored.file)
     metrics, outputs = _reported_values(services, [*by_id])
 
@@ -152,6 +159,7 @@ def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecor
             step.runs.append(by_id[run_id])
             step.files += files[run_id]
             step.outputs = outputs.get(run_id, {}) if len(step.runs) == 1 else {}
+            step.value = values.get(run_id) if len(step.runs) == 1 else None
             for name, value in metrics[run_id].items():
                 step.metrics[name] = step.metrics.get(name, 0.0) + value
     contexts = contexts_of(services.history, [run["id"] for run in runs])

@@ -83,7 +83,7 @@ class _Writer:
         value = without_numpy(value)
         kind = type(value).__name__
         if _is_json(value):
-            if is_whole and value and isinstance(value, list | dict):  # for people to read
+            if is_whole and isinstance(value, list | dict):  # for people to read
                 text = json.dumps(value, ensure_ascii=False)
                 self._new_file(name, ".json").write_text(text, encoding="utf-8")
             return {"type": "json", "value": value}

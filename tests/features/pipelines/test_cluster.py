@@ -217,8 +217,10 @@ shop = Pipeline("shop", schedule="@daily", covers="previous-day", enabled=False)
 @shop.step
 def customers(files):
     (files / "customers.csv").write_text("id,spend\\n1,2\\n")
+    return {"currency": "EUR", "ids": [1, 2], "token": "EUR-k3y"}
 """
         renamed = source.replace("customers", "clients").replace("spend", "total")
+        renamed = renamed.replace("EUR", "USD").replace("[1, 2]", "[]")
         for text, ages in ((source, (3, 20)), (renamed, (2,))):
             project.write({"shop.py": text})
             project.ctl("apply", "-f", project.folder / "shop.py")
@@ -226,5 +228,8 @@ def customers(files):
                 project.ctl("job", "run", "shop", "--date", day(age), "--wait", "10m")
         found = node.request("GET", f"/api/v1/executions/{project.latest('shop')['id']}/changes")
         assert found["compared_with"]["date"] == day(3)
-        (data,) = (change["text"] for change in found["changes"] if change["aspect"] == "data")
-        assert data.startswith("`clients` lost the column `spend`, and gained `total`.")
+        assert [change["text"] for change in found["changes"] if change["aspect"] == "data"] == [
+            "`clients` lost the column `spend`, and gained `total`. It has 1 row, as usual.",
+            "`clients.currency` is `USD` instead of `EUR`.",
+            "`clients.ids` has the length 0 instead of 2.",
+        ]
