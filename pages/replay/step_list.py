@@ -49,6 +49,6 @@ def step_list(session: ReplaySession, position: types.ReplayState) -> None:
 
 
 def _time(step: types.ReplayStepShort) -> str:
-    """Files and frames have the time of the step before them, which is not repeated."""
+    """Return the time since the start. Files and frames have that of the step before them."""
     has_time = step["offset_ms"] > 0 and step["kind"] not in ("file", "frame")
-    return milliseconds(step["offset_ms"]) if has_time else ""
+    return f"+{milliseconds(step['offset_ms'])}" if has_time else ""

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from app.client.run_summary import runs_a_command
 from app.features.changes.ranking import NEAR_ERROR, Change, Weight, words_of
-from app.features.changes.records import RunRecord, StepRecord, started_us
+from app.features.changes.records import Definitions, RunRecord, StepRecord, started_us
 from app.features.changes.usual import is_new_text
 from app.features.changes.wording import abridged, named, quoted
 from app.features.executions.schemas import Execution
@@ -36,16 +36,21 @@ _PLAIN_VALUES: Final = frozenset(
     {"timeout", "schedule", "timezone", "covers", "host", "user", "mode", "method", "directory"}
 )
 """The fields whose values a sentence may quote. Others can hold a password, so they get a diff."""
+_WORKFLOW: Final = ("dispatch", "workflow")
 
 FieldPath = tuple[str, ...]
 
 
-def definition_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[Change]:
+def definition_changes(definitions: Definitions) -> Iterator[Change]:
     """Yield a change for each field of a job that may matter, and one for all the others."""
-    harmless = []
-    for path, old, new in _differences(before, after, ()):
+    harmless, of_renaming = [], set[FieldPath]()
+    if renamed := definitions.renamed_step:
+        of_renaming = {(*_WORKFLOW, "edges"), *((*_WORKFLOW, "nodes", name) for name in renamed)}
+        text = f"The step {quoted(renamed[1])} has replaced {quoted(renamed[0])}."
+        yield Change("definition", text, Weight.DAMAGE)
+    for path, old, new in _differences(definitions.before, definitions.after, ()):
         label = _label(path)
-        if path[0] in _NOT_DEFINITION:
+        if path[0] in _NOT_DEFINITION or path in of_renaming:
             continue
         if _HARMLESS & {path[0], *path[4:5]}:  # of the job or of a step
             harmless.append(label)
@@ -84,7 +89,7 @@ def _differences(old: Any, new: Any, path: FieldPath) -> Iterator[tuple[FieldPat
 
 def _label(path: FieldPath) -> str:
     """Return a field's path without the levels that a user does not write."""
-    if path[:3] == ("dispatch", "workflow", "nodes"):
+    if path[:3] == (*_WORKFLOW, "nodes"):
         return ".".join(name for name in path[3:] if name != "config") or "steps"
     return ".".join(path[1:] if path[0] == "dispatch" and len(path) > 1 else path)
 

@@ -209,7 +209,7 @@ class _Comparison:
                 self.findings.unchanged += code.unchanged
         elif any(map(circumstances.machines, self.record.steps.values())):
             self.findings.not_compared.append("the program, because the job has no `code`")
-        edits = [*circumstances.definition_changes(before, after), *await self._rerun_changes()]
+        edits = [*circumstances.definition_changes(self._definitions), *await self._rerun_changes()]
         self.findings.add(edits, otherwise="definition")
 
     async def _rerun_changes(self) -> list[Change]:

@@ -63,7 +63,7 @@ async def read_step_log(
     lines: list[ChangedLine] = [
         {**line, "execution_id": run["id"], "attempt": found["attempt"]} for line in found["lines"]
     ]
-    is_whole = not found["is_partial"] and not found["notice"]
+    is_whole = bool(found["compared_with"]) and not (found["is_partial"] or found["notice"])
     return StepLog(name, run, lines, found["total"], is_whole)
 
 

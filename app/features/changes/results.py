@@ -32,6 +32,7 @@ class _Table:
     """The files of a step that have one name apart from dates, as one table.
 
     Attributes:
+        columns: the columns that any of the files has.
         missing: for each column that all files have, its share of missing values.
         kinds: for each of those that has a value, its kinds of value, each with a type's name.
         part_rows: the number of rows of each file.
@@ -49,6 +50,7 @@ class _Table:
                 if not profile.is_empty(column):
                     kind = value_kind(column.type, is_csv=self.layout is not None)
                     self.kinds.setdefault(column.name, {})[kind] = column.type
+        self.columns = dict.fromkeys(columns)
         self.missing = {
             name: sum(counts) / (self.rows or 1)
             for name, counts in columns.items()
@@ -116,7 +118,7 @@ def _table_change(
     last = usual[0]
     lost = [name for name in last.missing if name not in table.missing]
     lost = [name for name in lost if all(name in each.missing for each in usual[:3])]
-    gained = [name for name in table.missing if all(name not in each.missing for each in usual)]
+    gained = [name for name in table.columns if all(name not in each.columns for each in usual)]
     clauses = [f"lost {named('column', lost)}"] if lost else []
     if gained:
         names = abridged([*map(quoted, gained)]) if lost else named("column", gained)

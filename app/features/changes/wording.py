@@ -7,7 +7,9 @@ from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
-NO_SUCCESS: Final = "There is no earlier success to compare this run with."
+NO_SUCCESS: Final = (
+    "There is nothing to compare with, because Chronos has not run this job to a success before."
+)
 NAMES_MAX: Final = 4
 NAME_CHARS_MAX: Final = 120
 

@@ -32,6 +32,9 @@ LINE_BYTES_MAX: Final = 500
 _HEX_DIGITS: Final = b"0123456789abcdef"
 _CODE: Final = re.compile(rb"(?:[A-Za-z]+[ =:]+)?[\w.-]*\d")
 """A status code with its label, or a host, which masking has left in a line."""
+_WEEKDAY: Final = re.compile(
+    r"\b(?:(?:Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|Tue|Wed|Thu|Fri|Sat|Sun)\b"
+)
 
 
 async def find_new_lines(
@@ -146,5 +149,6 @@ class LogComparison:
             if len(self._masked) >= self._cache_max:
                 self.is_partial = True
                 return ""
-            self._masked[text] = signature(plain_line(text.decode(errors="replace")))
+            line = _WEEKDAY.sub("Mon", plain_line(text.decode(errors="replace")))
+            self._masked[text] = signature(line)
         return self._masked[text]

@@ -3,5 +3,6 @@
 from app.feature import Command, Feature, Heading
 
 FEATURE = Feature(
+    requires=("files",),
     commands=(Command("try", "cli:try_file", Heading.BUILD),),
 )

@@ -10,6 +10,7 @@ import typer
 
 from app.cli.code import pack_locally
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
+from app.features.files.cli import latest_finished_run
 from app.features.pipelines.local_machine import LocalCommand
 from app.features.pipelines.local_secrets import supplied_secrets
 from app.features.pipelines.past_run import PastRun
@@ -22,7 +23,7 @@ from engine.model.runs.stack import STACK_VARIABLE
 
 def debug_here(
     context: typer.Context,
-    run_id: str,
+    run: str,
     *,
     code: Path | None,
     secrets: list[str] | None,
@@ -34,7 +35,7 @@ def debug_here(
         raise typer.BadParameter("write each variable as NAME=VALUE", param_hint="--env")
     variables = dict(assignment.split("=", 1) for assignment in env or ())
     with connected(context) as client, TemporaryDirectory() as scratch:
-        past = PastRun(client, run_id)
+        past = PastRun(client, run if run.startswith("exe_") else latest_finished_run(client, run))
         options, name = past.read_options(), past.run["job_name"]
         options["env"] = options.get("env", {}) | variables | {STACK_VARIABLE: "debug"}
         _check_nothing_is_redacted(options)

@@ -21,7 +21,7 @@ from app.features.replay.debugger.serving import HOST, DebugServer, serve_debug_
 def debug(
     context: typer.Context,
     run_id: Annotated[
-        str, typer.Argument(metavar="[RUN]", help="The run whose command runs on this machine.")
+        str, typer.Argument(metavar="[RUN]", help="ID of the run, or a job, for its latest run.")
     ] = "",
     code: Annotated[
         Path | None, typer.Option(help="Run this folder instead of the run's own code.")

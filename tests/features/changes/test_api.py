@@ -79,12 +79,16 @@ async def job(door, client):
     for day, rows in enumerate((1_000, 1_100, 950, 1_050, 990), 1):
         date = f"2027-01-0{day}"
         table = orders(rows, f"orders-{date}.parquet")
-        await job.run(table, log=f"{rows} rows", inputs={"day": date}, auc=0.9 + day / 1000)
+        await job.run(
+            table, log=f"{rows} rows\nfor Monday", inputs={"day": date}, auc=0.9 + day / 1000
+        )
     return job
 
 
 async def test_ordinary_variation_is_no_change(job):
-    run = await job.run(orders(1_200), log="1200 rows", inputs={"day": "2027-02-01"}, auc=0.89)
+    run = await job.run(
+        orders(1_200), log="1200 rows\nfor Friday", inputs={"day": "2027-02-01"}, auc=0.89
+    )
     found = await job.call("GET", f"executions/{run}/changes")
     assert found["changes"] == []
     assert found["unchanged"] == ["definition", "inputs", "machine", "the shape of the data", "log"]

@@ -88,7 +88,7 @@ def window(app: AppTest) -> list[int]:
 def test_failed_run_leads_with_its_cause_and_its_changes(node: PageNode, page: str) -> None:
     job = command(node, page.partition(".")[0])
     app = node.pages.open(page, id=failed_run(node, job))
-    assert "no earlier success" in texts(app)
+    assert "nothing to compare with" in texts(app)
     logged_run(node, job, USUAL)
     run = failed_run(node, job)
     app = node.pages.open(page, id=run)

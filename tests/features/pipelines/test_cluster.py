@@ -195,7 +195,7 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
         assert (top["name"], top["line"], source) == ("frame hourly", 17, SALES)
         assert (value["result"], editor.close()) == ('"admin:***"', 0)
 
-        debug = "--url", node.url, "run", "debug", run["id"], "--secret", "shop-key=mine"
+        debug = "--url", node.url, "run", "debug", "sales", "--secret", "shop-key=mine"
         status, output = ctl(*debug, typed="p [*frame], str(day), login\n")
         assert f"(['hour', 'total'], '{day(2)}', 'admin:mine')" in output, output
         assert (status, "really runs" in output, "step_runner" in output) == (1, True, False)
@@ -228,8 +228,9 @@ def customers(files):
                 project.ctl("job", "run", "shop", "--date", day(age), "--wait", "10m")
         found = node.request("GET", f"/api/v1/executions/{project.latest('shop')['id']}/changes")
         assert found["compared_with"]["date"] == day(3)
-        assert [change["text"] for change in found["changes"] if change["aspect"] == "data"] == [
+        assert [change["text"] for change in found["changes"] if change["aspect"] != "code"] == [
             "`clients` lost the column `spend`, and gained `total`. It has 1 row, as usual.",
             "`clients.currency` is `USD` instead of `EUR`.",
             "`clients.ids` has the length 0 instead of 2.",
+            "The step `clients` has replaced `customers`.",
         ]

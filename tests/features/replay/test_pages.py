@@ -198,7 +198,7 @@ def test_a_run_is_compared_with_the_last_success_before_it_or_a_chosen_run(
     status = "Response: The request got status 503 instead of status 200."
     assert changes(pages.open(PAGE, id=failure)) == [edits[0], status, edits[1]]
     assert changes(pages.open(PAGE, id=failure, other=hopeless)) == edits
-    assert "no earlier success" in unescaped_texts(pages.open(PAGE, id=hopeless))
+    assert "nothing to compare with" in unescaped_texts(pages.open(PAGE, id=hopeless))
 
 
 def test_a_failed_comparison_shows_an_error_and_the_steps(pages: Pages, run: str) -> None:

@@ -14,6 +14,7 @@ import msgspec
 from analytics.replay.expression import parse
 from analytics.replay.frames import variables_of
 from analytics.replay.state import Step
+from analytics.replay.step_names import COMMAND_METHOD
 from analytics.replay.view import View
 from app.client.api import ApiClient
 from app.features.replay.debugger import dap_arguments
@@ -439,8 +440,12 @@ def _step_label(step: Step) -> str:
     """Return a short label for a recorded step."""
     detail = step.detail
     match step.kind:
+        case "request" if detail.get("method") == COMMAND_METHOD:
+            summary = str(detail.get("body", "")).partition("\n")[0]
         case "request":
             summary = f"{detail.get('method', '')} {detail.get('url', '')}"
+        case "response" if "exit_status" in detail:
+            summary = f"exit status {detail['exit_status']}"
         case "response":
             summary = format_variable(detail.get("status"))
         case "error":
