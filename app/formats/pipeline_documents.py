@@ -82,9 +82,10 @@ class _Compiler:
             "edges": [f"{source} -> {name}" for name in before for source in before[name]],
         }
 
-    def _timing(self) -> dict[str, str]:
+    def _timing(self) -> Mapping[str, object]:
         if not (schedule := self._options.get("schedule")):
-            return {}
+            # A workflow would only run by hand, but a pipeline follows its upstream as a job does.
+            return {"follows_upstream": True} if self._options.get("dependencies") else {}
         try:
             return timing_fields(schedule, self._options.get("timezone", ""))
         except InvalidDocument as error:

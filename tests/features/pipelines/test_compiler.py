@@ -67,6 +67,15 @@ def test_a_pipeline_is_a_workflow_with_code():
     assert document["nodes"]["shops"]["description"] == "Lists the shops."
 
 
+@pytest.mark.parametrize(("schedule", "follows"), [("", True), (', schedule="@daily"', False)])
+def test_a_pipeline_without_a_schedule_follows_its_dependencies(schedule, follows):
+    [document] = compiled(
+        HEAD.format(f', dependencies=["extract"]{schedule}') + "@p.step\ndef a(): ..."
+    )
+    spec, _ = parse_job(as_job(document | {"code": {"digest": "0" * 64}}))
+    assert spec.follows_upstream is follows
+
+
 def test_code_may_be_a_folder_above():
     [document] = compiled(HEAD.format(', code=".."') + "@p.step\ndef a(): ...")
     assert document["nodes"]["a"]["config"]["run"].endswith(" jobs/sales.py sales a")
