@@ -22,6 +22,8 @@ def describe_step(step: Step) -> tuple[str, str]:
             return "Command", str(command)
         case "response", {"exit_status": status}:
             return "Output", f"exit status {status}"
+        case "error", {"not_started": str(names)}:
+            return name, f"{step.error} · not started: {names}"
         case "file", {"name": str(file)}:
             return file, str(detail.get("summary", ""))
         case "frame", {"function": str(function), "file": file, "line": line}:

@@ -63,7 +63,8 @@ def render(console: Console) -> None:
             _debug_menu(execution["id"])
         run_actions(console, shown, ended_work)
     with st.container():  # always drawn, so that a notice does not rebuild the open tab
-        if not (shown.steps and shown.steps.run.get("resumed_as")):  # the outcome says that
+        resumes = shown.steps.run.get("resumed_as", []) if shown.steps else []
+        if all(resume["status"] in FAILED for resume in resumes):  # else the outcome says it all
             work_banner(console, execution, ended_work)
         run_outcome(console, shown, ended_work)
         if execution["status"] in OPEN:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 import streamlit as st
+from streamlit.delta_generator import DeltaGenerator
 
 from app.console.session import Console
 from app.console.widgets.format import manual_link, plain
@@ -29,6 +30,7 @@ def show_missing_prerequisites(
             names += f" and {len(steps) - NAMES_SHOWN:,} more"
         subject = f"The step {names}" if len(steps) == 1 else f"The steps {names}"
         title = f"{subject} cannot run yet."
+        details: DeltaGenerator
         if is_folded:
             details = st.expander(title, icon=":material/warning:", type="compact")
             details.markdown(missing.problem)

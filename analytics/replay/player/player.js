@@ -7,7 +7,8 @@
   const ALWAYS_CHANGING = new Set(["step", "phase", "elapsed_ms"]);
   const ENDED = { success: "good", failed: "bad", unknown: "wait", running: "wait" };
   const at = (id) => document.getElementById(id);
-  let cursor = session.cursor;
+  // A session that is still at its start opens on the Python frame that failed, if it has one.
+  let cursor = session.cursor || steps.findLastIndex((step) => step.kind === "frame" && step.detail.error) + 1;
   let timer = null;
 
   // Each step stores only its changes, so rebuild the full states.

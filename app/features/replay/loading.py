@@ -45,13 +45,15 @@ def _with_all_steps(
     services: Services, run: Mapping[str, Any], files: FileSteps
 ) -> Mapping[str, Any]:
     attempts = run["attempts_detail"]
+    version = services.queries.version(workflow_id(run["job_id"]), run["job_version"])
+    config = version["config"] if version else {}
     if is_workflow_run(run) and run["started_at"]:
-        attempts = [_workflow_attempt(services, run, files)]
+        names = (config.get("dispatch") or {}).get("workflow", {}).get("nodes", ())
+        attempts = [_workflow_attempt(services, run, files, names)]
     elif attempts and (steps := attempts[-1]["steps"]):  # only the last attempt's files are kept
         rows = files.take("", has_failed=run["status"] != "success")
         steps[-1:-1] = _at_time_of(steps[-1], rows)
-    version = services.queries.version(workflow_id(run["job_id"]), run["job_version"])
-    code = version and version["config"].get("code")
+    code = config.get("code")
     open_run = services.view.execution(run["id"])
     inputs = open_run.full_context.inputs if open_run else inputs_of(services.history, run["id"])
     for attempt in attempts:
@@ -68,7 +70,7 @@ def _at_time_of(step: Mapping[str, Any], rows: Iterable[Row]) -> list[Row]:
 
 
 def _workflow_attempt(
-    services: Services, run: Mapping[str, Any], files: FileSteps
+    services: Services, run: Mapping[str, Any], files: FileSteps, step_names: Iterable[str]
 ) -> dict[str, Any]:
     """Describe a workflow run, which records no attempt, by those of its steps that have ended."""
     ended = steps_of(services.history, run["id"])
@@ -92,8 +94,12 @@ def _workflow_attempt(
     if run["completed_at"]:
         error = "" if run["status"] == "success" else run["error"] or run["reason"] or run["status"]
         end = {"at": run["completed_at"], "offset_ms": run["duration"] / 1e6}
-        outcome = {"kind": "error", "detail": {"error": error}} if error else {"kind": "complete"}
-        steps.append({"detail": {}} | end | outcome)
+        detail = {"error": error} if error else {}
+        started = {step.node for step in ended}
+        others = ", ".join(name for name in step_names if name not in started)
+        if error and others and not run["replay_of"]:  # a resumed run may have reused them
+            detail["not_started"] = others
+        steps.append(end | {"kind": "error" if error else "complete", "detail": detail})
     fields = {name: run[name] for name in ("node_id", "started_at", "completed_at", "error")}
     return fields | {"attempt": 1, "outcome": run["status"], "steps": steps}
 

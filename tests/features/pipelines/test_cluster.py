@@ -187,6 +187,8 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
             True,
         )
 
+        assert "not started: chart" in ctl(*step, typed="c\nl\n")[1]
+
         editor = Editor(node.url)
         stopped = editor.open("exception", run=run["id"])
         (top,) = editor.ask("stackTrace", threadId=stopped["threadId"], levels=1)["stackFrames"]
