@@ -60,6 +60,8 @@ async def find_changes(services: Services, execution_id: str, other_id: str = ""
     if other and (other["job_id"] != run["job_id"] or other["id"] == run["id"]):
         raise invalid("other", "is not another run of the same job", "list the job's runs")
     earlier = [other] if other else await _successes(services, run)
+    if earlier and earlier[0]["scheduled_time"] == run["scheduled_time"]:
+        del earlier[1:]  # what is usual would hide how a day that was redone differs from before
     if not earlier:
         return {
             "compared_with": None,

@@ -41,8 +41,8 @@ class StepRecord:
     files: list[StoredFile] = field(default_factory=list)
     metrics: dict[str, float] = field(default_factory=dict)
     outputs: dict[str, str] = field(default_factory=dict)
-    value: RunFile | None = None
-    """The file that describes what a pipeline's step has returned, unless it is a fan-out."""
+    values: list[RunFile] = field(default_factory=list)
+    """For each run of a pipeline's step, the file that describes what it has returned."""
 
     @property
     def has_succeeded(self) -> bool:
@@ -111,7 +111,7 @@ def started_us(run: Execution) -> Instant:
 def successes_before(services: Services, run: Execution, until_us: Instant) -> list[Execution]:
     """Return the latest successes of a run's job that Chronos ran itself, newest first.
 
-    A success whose result was marked as wrong does not count.
+    A success does not count if its result was replaced by another, or marked as wrong.
     """
     found, _, _ = services.queries.executions(
         job_id=run["job_id"],
@@ -120,13 +120,14 @@ def successes_before(services: Services, run: Execution, until_us: Instant) -> l
         until_us=until_us,
         limit=SEARCHED_SUCCESSES,
     )
-    successes, wrong_times = [], set[str]()
+    successes, settled_times = [], set[str]()
     for each in cast("list[Execution]", found):
         is_real = each["job_version"] and each["attempts"]  # neither imported nor marked as done
         if each["reason_code"] == Reason.MARKED_WRONG:
-            wrong_times.add(each["scheduled_time"])
-        elif is_real and each["scheduled_time"] not in wrong_times and each["id"] != run["id"]:
+            settled_times.add(each["scheduled_time"])
+        elif is_real and each["scheduled_time"] not in settled_times and each["id"] != run["id"]:
             successes.append(each)
+            settled_times.add(each["scheduled_time"])
     return successes
 
 
@@ -143,10 +144,10 @@ def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecor
     # A sub-workflow may belong to another team, of which an alert must say nothing.
     by_id = {run["id"]: run for run in finished if run["namespace"] == runs[0]["namespace"]}
     files = defaultdict[ExecutionId, list[StoredFile]](list)
-    values: dict[ExecutionId, RunFile] = {}
+    values: dict[ExecutionId, list[RunFile]] = {}
     for stored in files_of(services.history, {run: run for run in by_id}):
         if stored.file.name == MANIFEST:
-            values[stored.execution_id] = stored
+            values[stored.execution_id] = [stored]
         elif not is_hidden(stored.file.name):
             files[stored.execution_id].append(stored.file)
     metrics, outputs = _reported_values(services, [*by_id])
@@ -159,7 +160,7 @@ def read_records(services: Services, runs: Sequence[Execution]) -> list[RunRecor
             step.runs.append(by_id[run_id])
             step.files += files[run_id]
             step.outputs = outputs.get(run_id, {}) if len(step.runs) == 1 else {}
-            step.value = values.get(run_id) if len(step.runs) == 1 else None
+            step.values += values.get(run_id, ())
             for name, value in metrics[run_id].items():
                 step.metrics[name] = step.metrics.get(name, 0.0) + value
     contexts = contexts_of(services.history, [run["id"] for run in runs])

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from itertools import islice
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
@@ -20,24 +20,41 @@ from app.features.files.transfers import fetch_content
 from app.node.services import Services
 from engine.core.errors import NotReady
 from engine.history.queries.run_files import RunFile
-from engine.model.credentials.literal_secrets import literal_secrets
+from engine.model.credentials.recognition import looks_generated
+from engine.model.runs.masking import is_credential_name, redacted_text
 
-VALUE_BYTES_MAX: Final = 200_000
+VALUE_BYTES_MAX: Final = 2_000_000
+ENTRIES_MAX: Final = 100
 EARLIER_VALUES_MAX: Final = 7
 KEYS_MAX: Final = 50
-DEPTH_MAX: Final = 2
-_KINDS: Final = {str: "a text", bool: "a boolean", list: "a list", dict: "a dict"}
-_KINDS_OF_ENTRY: Final = {"pandas": "a table", "path": "a file", "bytes": "bytes"}
+DEPTH_MAX: Final = 4
+ITEMS: Final = "[]"
+"""Stands for all items of a list in a path."""
+_KINDS: Final = {
+    str: "a text",
+    bool: "a boolean",
+    int: "a number",
+    float: "a number",
+    list: "a list",
+    dict: "a dict",
+    type(None): "None",
+}
+_KINDS_OF_ENTRY: Final = {"path": "a file", "bytes": "bytes", "numpy.ndarray": "an array"}
 _DAMAGED: Final = (ValueError, TypeError, KeyError, IndexError, RecursionError)
 """The job's own process has written a value's description, so it can have any content."""
 
 
-class _Part(NamedTuple):
-    """A value or a member of one. Numbers have no `text`, because they are compared as metrics."""
+class Part(NamedTuple):
+    """What the values at one path have in common.
 
-    kind: str
-    text: str = ""
-    length: int | None = None
+    Attributes:
+        text: a single value's text, unless it may be a secret. Numbers are compared as metrics.
+        length: that of the shortest list or dict.
+    """
+
+    kinds: frozenset[str]
+    text: str
+    length: int | None
 
 
 class _Stored(NamedTuple):
@@ -46,31 +63,45 @@ class _Stored(NamedTuple):
     kind: str
 
 
-Parts = dict[str, _Part]
-"""The parts of a value by their paths, such as `.currency`. The whole value has an empty one."""
+ValuePath = tuple[str, ...]
+"""A step's name, followed by keys and `ITEMS`."""
+Parts = dict[ValuePath, Part]
 
 
 async def value_changes(
     services: Services, name: str, step: StepRecord, earlier: Sequence[StepRecord]
 ) -> list[Change] | None:
     """Return the changes of a step's value, or None if the value cannot be read."""
-    stored = [each.value for each in earlier[:EARLIER_VALUES_MAX] if each.value]
-    if not (step.value and stored) or step.value.file == stored[0].file:
+    stored = [each.values for each in earlier[:EARLIER_VALUES_MAX] if each.values]
+    if not (step.values and stored) or _digests(step.values) == _digests(stored[0]):
         return []
-    now, *usual = [await _read_parts(services, each) for each in (step.value, *stored)]
+    now, *usual = [await _read_parts(services, name, each) for each in (step.values, *stored)]
     if not (now and usual[0]):
         return None
-    return [*_changes(name, now, [*filter(None, usual)])]
+    return [*changed_parts(now, [*filter(None, usual)])]
 
 
-async def _read_parts(services: Services, found: RunFile) -> Parts:
-    if not found.file.problem and found.file.size_bytes <= VALUE_BYTES_MAX:
-        with suppress(Refusal, NotReady, OSError, *_DAMAGED):
-            size = found.file.size_bytes
-            path = await fetch_content(services.context, content_of(found), size, "the value")
-            entry = json.loads(await run_in_threadpool(path.read_bytes))
-            return dict(_parts(_plain(entry), "", DEPTH_MAX))
-    return {}
+def _digests(files: Sequence[RunFile]) -> set[str]:
+    return {found.file.digest for found in files}
+
+
+async def _read_parts(services: Services, name: str, files: Sequence[RunFile]) -> Parts:
+    """Describe the value of a step, or those of a fan-out's entries. It is empty on failure."""
+    size = sum(found.file.size_bytes for found in files)
+    if size > VALUE_BYTES_MAX or len(files) > ENTRIES_MAX or "" in _digests(files):
+        return {}
+
+    def describe(paths: list[Path]) -> Parts:
+        return parts_of([_plain(json.loads(path.read_bytes())) for path in paths], (name,))
+
+    try:
+        paths = [
+            await fetch_content(services.context, content_of(each), each.file.size_bytes, "a value")
+            for each in files
+        ]
+        return await run_in_threadpool(describe, paths)
+    except (Refusal, NotReady, OSError, *_DAMAGED):
+        return {}
 
 
 def _plain(entry: dict[str, Any]) -> Any:
@@ -87,47 +118,61 @@ def _plain(entry: dict[str, Any]) -> Any:
     return _Stored(_KINDS_OF_ENTRY.get(entry["type"], "a table"))
 
 
-def _parts(value: Any, path: str, depth: int) -> Iterator[tuple[str, _Part]]:
-    kind = _KINDS.get(type(value), "None" if value is None else "a number")
-    if isinstance(value, _Stored):
-        yield path, _Part(value.kind)
-    elif isinstance(value, dict):
-        yield path, _Part(kind, length=len(value))
-        for key, item in islice(value.items(), KEYS_MAX if depth else 0):
-            yield from _parts(item, f"{path}.{key}", depth - 1)
-    elif isinstance(value, list):
-        is_short = len(value) <= KEYS_MAX and all(type(item) is str for item in value)
-        yield path, _Part(kind, _shown(path, sorted(value)) if is_short else "", len(value))
-    else:
-        yield path, _Part(kind, _shown(path, value) if isinstance(value, str | bool) else "")
+def parts_of(values: Sequence[Any], path: ValuePath) -> Parts:
+    """Describe the values at a path, the items of their lists, and the keys that all dicts have."""
+    lists = [value for value in values if isinstance(value, list)]
+    dicts = [value for value in values if isinstance(value, dict)]
+    kinds = frozenset(_KINDS.get(type(value)) or value.kind for value in values)
+    text = _text(values[0], path) if len(values) == 1 and ITEMS not in path else ""
+    parts = {path: Part(kinds, text, min(map(len, [*lists, *dicts]), default=None))}
+    if len(path) > DEPTH_MAX:
+        return parts
+    if items := [item for each in lists for item in each]:
+        parts |= parts_of(items, (*path, ITEMS))
+    for key in islice(dicts[0] if dicts else (), KEYS_MAX):
+        if all(key in each for each in dicts):
+            parts |= parts_of([each[key] for each in dicts], (*path, key))
+    return parts
 
 
-def _shown(path: str, value: Any) -> str:
-    if any(literal_secrets({path.rpartition(".")[2]: value})):
+def _text(value: Any, path: ValuePath) -> str:
+    """Return a text, a boolean or a short list of texts, unless an alert must not quote it."""
+    texts = value if isinstance(value, list) else [str(value) if type(value) is bool else value]
+    if len(texts) > KEYS_MAX or not all(isinstance(text, str) for text in texts):
         return ""
-    return ", ".join(value) if isinstance(value, list) else str(value)
+    has_secret = any(looks_generated(text) or redacted_text(text) != text for text in texts)
+    return "" if has_secret or any(map(is_credential_name, path)) else ", ".join(sorted(texts))
 
 
-def _changes(step_name: str, now: Parts, usual: Sequence[Parts]) -> Iterator[Change]:
-    """Yield the parts that are missing or unusual. A text counts only if it used to be constant."""
-    for path, last in usual[0].items():
+def changed_parts(now: Parts, usual: Sequence[Parts]) -> Iterator[Change]:
+    """Yield the parts that are missing or unusual. The first of `usual` is the main one."""
+    for path in usual[0]:
         earlier = [each[path] for each in usual if path in each]
-        subject, names = quoted(step_name + path), {path.rpartition(".")[2]}
-        if (part := now.get(path)) is None:
-            parent = now.get(path.rpartition(".")[0])
-            was_always_there = len(earlier) == len(usual)
-            if was_always_there and parent and parent.length and parent.length <= KEYS_MAX:
-                yield Change("data", f"{subject} is missing.", Weight.DAMAGE, names)
-            continue
-        lengths = [each.length for each in earlier if each.length is not None]
-        is_constant = not any(is_new_text(each.text, [last.text]) for each in earlier)
-        if all(each.kind != part.kind for each in earlier):
-            text = f"{subject} is {part.kind} instead of {last.kind}."
-        elif part.length is not None and lengths and is_unusual(part.length, lengths):
-            text = f"{subject} has the length {part.length:,} instead of {usual_range(lengths)}."
-        elif is_constant and last.text and part.text and is_new_text(part.text, [last.text]):
-            text = f"{subject} is {quoted(part.text)} instead of {quoted(last.text)}."
-            names |= words_of(part.text) ^ words_of(last.text)
+        names = {path[-1]}
+        if part := now.get(path):
+            predicate = _difference(part, earlier)
+            names |= words_of(part.text) ^ words_of(earlier[0].text)
         else:
-            continue
-        yield Change("data", text, Weight.DAMAGE + 0.25, names)
+            parent = now.get(path[:-1])
+            has_keys = parent and "a dict" in parent.kinds and (parent.length or 0) <= KEYS_MAX
+            predicate = "is missing" if has_keys and len(earlier) == len(usual) else ""
+        if predicate:
+            subject = quoted(".".join(path).replace(f".{ITEMS}", ITEMS))
+            yield Change("data", f"{subject} {predicate}.", Weight.DAMAGE + 0.25, names)
+
+
+def _difference(part: Part, earlier: Sequence[Part]) -> str:
+    """Say how a part is unusual, if it is. A text counts only if it used to be constant."""
+    last = earlier[0]
+    new_kinds = part.kinds.difference(*(each.kinds for each in earlier))
+    if part.kinds == {"None"} and all(each.kinds != part.kinds for each in earlier):
+        new_kinds = part.kinds
+    if new_kinds:
+        return f"is {min(new_kinds)} instead of {min(last.kinds - new_kinds or last.kinds)}"
+    lengths = [each.length for each in earlier if each.length is not None]
+    if part.length is not None and lengths and is_unusual(part.length, lengths):
+        return f"has the length {part.length:,} instead of {usual_range(lengths)}"
+    is_constant = not any(is_new_text(each.text, [last.text]) for each in earlier)
+    if is_constant and last.text and part.text and is_new_text(part.text, [last.text]):
+        return f"is {quoted(part.text)} instead of {quoted(last.text)}"
+    return ""

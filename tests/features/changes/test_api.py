@@ -42,9 +42,14 @@ class Job:
         assert response.is_success, response.text
         return response.json()["data"]
 
-    async def run(self, *files, error="", log="done", inputs=None, **values):
-        body = {"inputs": inputs or {}}
-        run = (await self.call("POST", "jobs/default/load/trigger", body))["id"]
+    async def run(self, *files, error="", log="done", inputs=None, repeats="", **values):
+        if repeats:
+            run = (await self.call("POST", f"executions/{repeats}/replay", {}))[
+                "replay_execution_id"
+            ]
+        else:
+            body = {"inputs": inputs or {}}
+            run = (await self.call("POST", "jobs/default/load/trigger", body))["id"]
         self.door.begin(run)
         at_us = self.door.store.view.execution(run).attempt_started_us
         text = f"{log}\n{error}".encode()
@@ -153,6 +158,14 @@ async def test_one_file_of_a_table_can_differ(job, part, text):
         await job.run(*same, orders(name=last))
     (change,) = await job.changes(await job.run(*same, orders(name=last, **part)))
     assert text in change
+
+
+async def test_a_redone_day_is_compared_with_its_former_result_which_is_not_usual(job):
+    empty = await job.run(orders(0), log="0 rows", auc=0.9)
+    redone = await job.run(orders(), log="1 rows", auc=0.9, repeats=empty)
+    assert await job.changes(redone) == ["`orders` has 1,000 rows instead of 0."]
+    (change,) = await job.changes(await job.run(orders(0), log="0 rows", auc=0.9))
+    assert change == "`orders` has 0 rows instead of 950 to 1,100."
 
 
 async def test_a_run_that_was_marked_as_done_is_no_success(job):
