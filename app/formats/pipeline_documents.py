@@ -82,10 +82,14 @@ class _Compiler:
             "edges": [f"{source} -> {name}" for name in before for source in before[name]],
         }
 
+    @property
+    def _is_follower(self) -> bool:
+        """Whether it has its upstream's fire times, as a job with such fields has."""
+        return bool(self._options.get("dependencies")) and not self._options.get("schedule")
+
     def _timing(self) -> Mapping[str, object]:
         if not (schedule := self._options.get("schedule")):
-            # A workflow would only run by hand, but a pipeline follows its upstream as a job does.
-            return {"follows_upstream": True} if self._options.get("dependencies") else {}
+            return {"follows_upstream": True} if self._is_follower else {}
         try:
             return timing_fields(schedule, self._options.get("timezone", ""))
         except InvalidDocument as error:
@@ -110,7 +114,7 @@ class _Compiler:
             if name not in (*known, *RUN_PARAMETERS) and not step.parameters[name]:
                 reason = f"the parameter {name} of {step.name} names no step and no input"
                 self._refuse(step, reason, one_of(name, [*known, *RUN_PARAMETERS]))
-            has_periods = "covers" in self._options or "dependencies" in self._options
+            has_periods = "covers" in self._options or self._is_follower
             if name == "period" and name not in known and not has_periods:
                 self._refuse(step, "the pipeline has no periods", 'add covers="previous-day"')
         return [*dict.fromkeys([*named, *(name for name in parameters if name in steps)])]
@@ -120,8 +124,9 @@ class _Compiler:
         defaults, own = _command_fields(self._options), _command_fields(step.options)
         config = defaults | own
         env = defaults.get("env", {}) | own.get("env", {})
-        if step.parameters.keys() & self._options.get("inputs", {}).keys():
-            env[INPUTS_VARIABLE] = "${{ inputs }}"
+        if inputs := [name for name in step.parameters if name in self._options.get("inputs", ())]:
+            members = ", ".join(f'"{name}": inputs["{name}"]' for name in inputs)
+            env[INPUTS_VARIABLE] = "${{ {" + members + "} }}"
         node.pop("after", None)
         if each := node.get("each"):
             node["each"], env[ENTRY_VARIABLE] = f"steps.{each}.output", "${{ index }}"

@@ -18,6 +18,7 @@ from engine.core.errors import InvalidDocument, Problem
 PIPELINE_SUFFIX: Final = ".py"
 MARKERS: Final = ("chronos_client", "Pipeline")
 """Every file with a pipeline contains these words."""
+_MODULES: Final = ("chronos_client", "chronos_client.pipeline")
 _REFERENCES: Final = ("after", "each")
 _MUTATING_METHODS: Final = (
     *("append", "extend", "insert", "remove", "sort", "reverse"),
@@ -25,6 +26,9 @@ _MUTATING_METHODS: Final = (
 )
 _LITERAL_HINT: Final = "write a literal, or a constant that this file sets once at its top level"
 _TOP_LEVEL_HINT: Final = "put @PIPELINE.step above a function at the top level of this file"
+_PIPELINE_HINT: Final = (
+    "at its top level, import Pipeline from chronos_client, and write NAME = Pipeline(...)"
+)
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -97,6 +101,13 @@ class _Reader:
             is_missed = node not in self._understood and self._pipeline_of(node)
             if is_missed and isinstance(node, ast.Attribute):
                 refuse(self._file, node.lineno, "this step would be missed", _TOP_LEVEL_HINT)
+        # Otherwise, Git sync would take such a file for plain code, and delete its pipeline.
+        for decorator in _module_level_decorators(self._module):
+            target = decorator.func if isinstance(decorator, ast.Call) else decorator
+            is_step = isinstance(target, ast.Attribute) and target.attr == "step"
+            if is_step and target not in self._understood:
+                reason = f"{_dotted_name(target)} belongs to no pipeline of this file"
+                refuse(self._file, target.lineno, reason, _PIPELINE_HINT)
         return [*self._pipelines.values()]
 
     def _pipeline_of(self, node: ast.AST) -> PipelineSource | None:
@@ -183,14 +194,23 @@ class _Reader:
         refuse(self._file, node.lineno, f"{shown} is unknown until the file runs", _LITERAL_HINT)
 
 
+def _module_level_decorators(node: ast.AST) -> Iterator[ast.expr]:
+    """Yield the decorators of the functions that are inside no other function and no class."""
+    for child in ast.iter_child_nodes(node):
+        if isinstance(child, Function):
+            yield from child.decorator_list
+        elif not isinstance(child, ast.ClassDef | ast.expr):
+            yield from _module_level_decorators(child)
+
+
 def _class_names(module: ast.Module) -> Iterator[str]:
     """Yield the names by which a module refers to the SDK's `Pipeline`, and not scikit-learn's."""
     for statement in module.body:
-        if isinstance(statement, ast.ImportFrom) and statement.module == "chronos_client":
+        if isinstance(statement, ast.ImportFrom) and statement.module in _MODULES:
             imported = (each for each in statement.names if each.name in ("Pipeline", "*"))
             yield from (each.asname or "Pipeline" for each in imported)
         elif isinstance(statement, ast.Import):
-            imported = (each for each in statement.names if each.name == "chronos_client")
+            imported = (each for each in statement.names if each.name in _MODULES)
             yield from (f"{each.asname or each.name}.Pipeline" for each in imported)
 
 

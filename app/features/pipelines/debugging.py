@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -77,8 +78,9 @@ def _pack_fix(folder: Path, command: str, original: Path | None, target: Path) -
 
 def _check_nothing_is_redacted(options: dict[str, Any]) -> None:
     """Refuse a command whose values the cluster does not show, as it would get asterisks."""
-    if names := [name for name, value in options["env"].items() if HIDDEN in value]:
-        hint = " ".join(f"--env {name}=VALUE" for name in names)
+    if hidden := [f"{name}={value}" for name, value in options["env"].items() if HIDDEN in value]:
+        hint = " ".join(f"--env {shlex.quote(assignment)}" for assignment in hidden)
+        hint += f", with the real values in place of {HIDDEN}"
         refuse(f"the cluster does not show sensitive values; add {hint}", WRONG_USAGE)
     if any(f"={HIDDEN}" in options.get(field, "") for field in ("run", "input")):
         refuse("the cluster hides a sensitive value in this command; use chronosctl try instead")

@@ -23,7 +23,7 @@ from .pipeline import Period, Pipeline, Step
 ENTRY_VARIABLE: Final = "CHRONOS_ENTRY"
 """Has the position of a fan-out's entry in its list."""
 INPUTS_VARIABLE: Final = "CHRONOS_INPUTS"
-"""Has all inputs as a JSON object."""
+"""Has the inputs that the step takes, as a JSON object."""
 RUN_PARAMETERS: Final = ("day", "period", "files", "upstream")
 """The parameters whose values come from the run, unless a step or an input has that name."""
 LABEL_CHARS_MAX: Final = 60
@@ -99,6 +99,8 @@ def _arguments(pipeline: Pipeline, step: Step) -> dict[str, Any]:
             arguments[name] = _value_of(pipeline, step, name)
         elif name in pipeline.inputs:
             arguments[name] = json.loads(os.environ[INPUTS_VARIABLE])[name]
+        elif name == "period" and "CHRONOS_PERIOD_START" not in os.environ:
+            _fail(step, "this run has no period; give the pipeline covers, such as previous-day")
         elif name in RUN_PARAMETERS:
             arguments[name] = _run_value(name)
     return arguments

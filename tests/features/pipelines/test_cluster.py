@@ -43,7 +43,7 @@ SALES = """# /// script
 import os
 from chronos_client import Pipeline
 
-sales = Pipeline("sales", schedule="every day at 2:00", covers="previous-day")
+sales = Pipeline("sales", schedule="@daily", covers="previous-day", inputs={"api_key": "x", "n": 1})
 
 @sales.step
 def orders(day):
@@ -51,7 +51,7 @@ def orders(day):
     return polars.DataFrame({"hour": [9, 9, 10], "total": [1.0, 2.0, 4.0]})
 
 @sales.step(secrets=["shop-key"])
-def hourly(orders, day):
+def hourly(orders, day, n):
     frame, login = orders.to_pandas(), "admin:" + os.environ["SHOP_KEY"]
     return frame.groupby("hour")["amount"].sum().reset_index()
 
@@ -187,7 +187,7 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
             True,
         )
 
-        assert "not started: chart" in ctl(*step, typed="c\nl\n")[1]
+        assert "not_started=chart" in ctl(*step, typed="c\nl\n")[1]
 
         editor = Editor(node.url)
         stopped = editor.open("exception", run=run["id"])

@@ -58,7 +58,7 @@ def test_a_pipeline_is_a_workflow_with_code():
         "run": "exec python -m chronos_client.step_runner sales.py sales shops",
         "labels": {"host": "data-1"},
         "env": {
-            "CHRONOS_INPUTS": "${{ inputs }}",
+            "CHRONOS_INPUTS": '${{ {"region": inputs["region"]} }}',
             "DB_PASSWORD": "${secret:db-password}",
             "MODE": "fast",
         },
@@ -74,6 +74,11 @@ def test_a_pipeline_without_a_schedule_follows_its_dependencies(schedule, follow
     )
     spec, _ = parse_job(as_job(document | {"code": {"digest": "0" * 64}}))
     assert spec.follows_upstream is follows
+
+
+def test_the_class_may_come_from_its_own_module():
+    text = HEAD.format("").replace("chronos_client", "chronos_client.pipeline")
+    assert len(compiled(text + "@p.step\ndef a(): ...")) == 1
 
 
 def test_code_may_be_a_folder_above():
@@ -94,6 +99,16 @@ def test_code_may_be_a_folder_above():
         ("", "@p.step\ndef a(period): ...", "line 4: .*no periods"),
         ("", "@p.step\ndef p(): ...", "line 4: p replaces the pipeline's variable"),
         ("", "for f in fs:\n  p.step(f)", "line 4: this step would be missed"),
+        (
+            "",
+            "q = make()\nif x:\n  @q.step\n  def a(): ...",
+            "line 5: q.step belongs to no pipeline",
+        ),
+        (
+            ', schedule="@daily", dependencies=["e"]',
+            "@p.step\ndef a(period): ...",
+            "line 4: .*no periods",
+        ),
         ("", "def broken(:", "line 3: is not valid Python"),
         ("", "", "line 2: sales has no steps"),
         (", host=os.environ['H']", "", "line 2: .*unknown until the file runs"),
