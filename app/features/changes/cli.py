@@ -10,7 +10,7 @@ import typer
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import connected
 from app.features.changes.wording import NO_SUCCESS, listed, since
-from app.features.files.cli import latest_finished_run
+from app.features.files.cli import run_id_of
 from engine.model.runs.log_text import plain_line
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def changes(
 ) -> None:
     """Show what has changed since the last success, starting with the most likely cause."""
     with connected(context) as client:
-        run_id = run if run.startswith("exe_") else latest_finished_run(client, run)
+        run_id = run_id_of(client, run)
         found = client.executions.read_run_changes(run_id, other=other or None)
     show(found, output, map(plain_line, _lines(found, with_details=diff)))
 

@@ -283,9 +283,10 @@ class _Comparison:
                 for change in changes
                 if change.text not in own_texts
             )
-        if left_out := len(names[UPSTREAM_JOBS_MAX:]):
-            reason = f"{counted(left_out, 'upstream job')}, because there are too many"
-            self.findings.not_compared.append(reason)
+        job = self._services.view.job(self.record.run["job_id"])
+        if job and (left_out := len(job.spec.depends_on) - len(names[:UPSTREAM_JOBS_MAX])) > 0:
+            reason = "in another namespace, without a run to compare, or beyond the limit"
+            self.findings.not_compared.append(f"{counted(left_out, 'upstream job')} {reason}")
 
     async def _upstream(self, record: RunRecord) -> dict[str, Execution]:
         """Return, by name, the latest run that a run used of each job that it depends on."""

@@ -19,6 +19,8 @@ from engine.model.runs.tables import TableProfile, table_format, table_name
 NOTABLE_MISSING_SHARE: Final = 0.2
 COST_FACTOR: Final = 3
 NOTABLE_DURATION_NS: Final = 60 * 10**9
+NOTABLE_FAILED_DURATION_NS: Final = 10 * 10**9
+"""It is shorter, so that a step that ran into a short timeout is reported."""
 NOTABLE_MEMORY_BYTES: Final = 200 * 10**6
 _LAYOUT: Final = {
     "delim": "separator",
@@ -217,8 +219,9 @@ def _cost_changes(
 ) -> Iterator[Change]:
     """Yield a duration or a peak of memory that is several times the greatest earlier one."""
     earlier_runs = [run for each in earlier for run in each.runs]
+    notable_ns = NOTABLE_DURATION_NS if step.has_succeeded else NOTABLE_FAILED_DURATION_NS
     took, usual = (max(run["duration"] for run in runs) for runs in (step.runs, earlier_runs))
-    if took > max(COST_FACTOR * usual, usual + NOTABLE_DURATION_NS):
+    if took > max(COST_FACTOR * usual, usual + notable_ns):
         text = f"{subject} took {duration(took)} instead of at most {duration(usual)}."
         yield Change("metrics", text, Weight.SYMPTOM)
     used, usual = (

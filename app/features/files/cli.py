@@ -43,7 +43,7 @@ def files(
     with connected(context) as client:
         run_id = run
         if not run.startswith("exe_"):
-            run_id = _run_of_date(client, run, date) if date else latest_finished_run(client, run)
+            run_id = _run_of_date(client, run, date) if date else _latest_finished_run(client, run)
         path = f"/api/v1/executions/{run_id}/files"
         if name and to is None:
             _print(client, f"{path}/download", {"name": name})
@@ -79,7 +79,12 @@ def _table_words(file: types.RunFile) -> str:
     return f"not read, because {file['table_problem']}" if file["table_problem"] else ""
 
 
-def latest_finished_run(client: ApiClient, ref: str) -> str:
+def run_id_of(client: ApiClient, run_or_job: str) -> str:
+    """Return a run's ID as it is, and for a job that of its latest finished run."""
+    return run_or_job if run_or_job.startswith("exe_") else _latest_finished_run(client, run_or_job)
+
+
+def _latest_finished_run(client: ApiClient, ref: str) -> str:
     """Return the ID of a job's latest finished run, and tell the user which one that is."""
     job = client.jobs.read(job_ref(ref))
     finished = ["success", "failed", "unknown", "cancelled"]

@@ -123,12 +123,12 @@ async def read_run_facts(services: Services, run_id: ExecutionId) -> RunFacts:
 async def _changes(
     services: Services, run_id: ExecutionId
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the likeliest changes and what is unchanged, or nothing if that takes too long."""
+    """Return the likeliest changes and what is unchanged, unless that takes too long."""
     try:
         found = await asyncio.wait_for(find_changes(services, run_id), COMPARISON_S)
     except Exception:  # the message must keep its other facts
         log.warning("a run's changes were left out of its message", run=run_id, exc_info=True)
-        return (), ()
+        return ("The comparison is missing here. Open the run to see it.",), ()
     changes = (
         change
         for change in found["changes"]

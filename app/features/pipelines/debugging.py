@@ -11,7 +11,7 @@ import typer
 
 from app.cli.code import pack_locally
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
-from app.features.files.cli import latest_finished_run
+from app.features.files.cli import run_id_of
 from app.features.pipelines.local_machine import LocalCommand
 from app.features.pipelines.local_secrets import supplied_secrets
 from app.features.pipelines.past_run import PastRun
@@ -36,7 +36,7 @@ def debug_here(
         raise typer.BadParameter("write each variable as NAME=VALUE", param_hint="--env")
     variables = dict(assignment.split("=", 1) for assignment in env or ())
     with connected(context) as client, TemporaryDirectory() as scratch:
-        past = PastRun(client, run if run.startswith("exe_") else latest_finished_run(client, run))
+        past = PastRun(client, run_id_of(client, run))
         options, name = past.read_options(), past.run["job_name"]
         options["env"] = options.get("env", {}) | variables | {STACK_VARIABLE: "debug"}
         _check_nothing_is_redacted(options)
@@ -56,6 +56,8 @@ def debug_here(
             upstream=past.fetch_upstream(Path(scratch, "upstream")),
             results=emptied(results_root(code or Path(), to) / name / str(day)),
         )
+        if (entry := (past.run.get("step_of") or {}).get("index")) is not None:
+            name = f"{name}[{entry}]"
         print_notice(
             f"{name} really runs on this machine for {day}, so what it writes or sends takes "
             "effect. The cluster records nothing."

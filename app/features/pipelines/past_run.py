@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from app.cli.session import refuse
 from app.features.pipelines.expressions import evaluated_options, run_facts
@@ -22,6 +22,8 @@ from engine.timing.periods import Covers, Dates
 if TYPE_CHECKING:
     from app.client.api import ApiClient
     from app.sdk.chronos_client import types
+
+FAILED: Final = ("failed", "unknown")
 
 
 class PastRun:
@@ -93,15 +95,25 @@ class PastRun:
 def _command_run(client: ApiClient, run_id: str) -> types.ExecutionDetail:
     run = client.executions.read(run_id)
     if run["request"] and run["request"]["method"] == "STEPS":
-        states = client.workflows.read_run(run["job_id"], run_id)["node_states"].values()
-        failed = [state for state in states if state["status"] in ("failed", "unknown")]
-        first = min(failed, key=lambda state: state.get("ended_at") or "", default=None)
-        if first is None or not first.get("execution_id"):
-            refuse("no command of this workflow run has failed; give the run of one of its steps")
-        return _command_run(client, first["execution_id"])
+        return _command_run(client, _failed_step_run(client, run))
     if not (run["request"] and run["request"]["url"].startswith("command:")):
         refuse("only a command can run on this machine; for a request, use chronosctl run replay")
     return run
+
+
+def _failed_step_run(client: ApiClient, run: types.ExecutionDetail) -> str:
+    """Return the run of the step that failed first. Of a fan-out, that is an entry that failed."""
+    workflow_run = client.workflows.read_run(run["job_id"], run["id"], step_runs=True)
+    states = workflow_run["node_states"]
+    failed = [name for name, state in states.items() if state["status"] in FAILED]
+    first = min(failed, key=lambda name: states[name].get("ended_at") or "", default=None)
+    runs = (
+        each["execution_id"] for each in workflow_run.get("step_runs", ()) if each["step"] == first
+    )
+    found = next((each for each in runs if client.executions.read(each)["status"] in FAILED), None)
+    if found is None:
+        refuse("no command of this workflow run has failed; give the run of one of its steps")
+    return found
 
 
 def _save(chunks: Iterator[bytes], path: Path) -> Path:

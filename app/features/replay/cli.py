@@ -15,9 +15,9 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import read_session
 from analytics.replay.session import Session
 from app.cli.files import read_text
-from app.cli.options import RunArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, show, write
 from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.features.files.cli import run_id_of
 from app.features.replay.downloads import download_session
 from app.features.replay.stepper import Stepper
 from app.formats.document import parse_json
@@ -34,6 +34,7 @@ FILE_BYTES_MAX: Final = 256 * 1024 * 1024
 DIFFERENCES_SHOWN: Final = 2
 VALUE_WIDTH: Final = 28
 
+RunOrJob = Annotated[str, typer.Argument(help="ID of the run, or a job, for its latest run.")]
 Breaks = Annotated[
     list[str] | None,
     typer.Option(
@@ -60,7 +61,7 @@ class ReplayFormat(StrEnum):
 
 @app.command()
 def step(
-    context: typer.Context, identity: RunArgument, breaks: Breaks = None, watches: Watches = None
+    context: typer.Context, identity: RunOrJob, breaks: Breaks = None, watches: Watches = None
 ) -> None:
     """Step through a recorded run interactively.
 
@@ -68,7 +69,7 @@ def step(
     to step N), r (restart) and q (quit). `help` lists them all.
     """
     with connected(context) as client:
-        session = read_session(json.loads(download_session(client, identity)))
+        session = read_session(json.loads(download_session(client, run_id_of(client, identity))))
         stepper = Stepper(_with_options(session, breaks, watches), write)
     stepper.run(sys.stdin, prompt=sys.stdin.isatty())
 
@@ -110,7 +111,7 @@ def compare(
 @app.command()
 def export(
     context: typer.Context,
-    identity: RunArgument,
+    identity: RunOrJob,
     form: Annotated[
         ReplayFormat,
         typer.Option(
@@ -127,7 +128,11 @@ def export(
     """Export a recorded run as a single file for sharing, with secrets redacted."""
     with connected(context) as client:
         data = download_session(
-            client, identity, form.value, breakpoints=breaks or [], watches=watches or []
+            client,
+            run_id_of(client, identity),
+            form.value,
+            breakpoints=breaks or [],
+            watches=watches or [],
         )
     if output is None:
         sys.stdout.buffer.write(data)

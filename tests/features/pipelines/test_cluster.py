@@ -210,6 +210,27 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
         assert project.files(project.repair("sales"))["chart/chart.png"].startswith(b"\x89PNG")
 
 
+def test_the_entry_of_a_fan_out_that_failed_is_debugged(tmp_path, ctl):
+    source = """
+from chronos_client import Pipeline
+fan = Pipeline("fan")
+@fan.step
+def numbers():
+    return [1, 0, 2]
+@fan.step(each=numbers)
+def inverse(number):
+    __import__("time").sleep(number)
+    return 1 / number
+"""
+    with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
+        project = Project(tmp_path / "project", node := nodes.leader())
+        project.write({"fan.py": source})
+        project.ctl("apply", "-f", project.folder / "fan.py")
+        project.try_ctl("job", "run", "fan", "--wait", "10m")
+        status, output = ctl("--url", node.url, "run", "debug", "fan", typed="q\n")
+    assert (status, "fan.inverse[1]" in output, "ZeroDivisionError" in output) == (1, True, True)
+
+
 def test_a_renamed_step_is_compared_with_the_nearest_day(tmp_path, ctl):
     with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
         project = Project(tmp_path / "project", node := nodes.leader())
