@@ -137,7 +137,9 @@ def resource_changes(services: Services, record: RunRecord, last: RunRecord) -> 
         return
     since_us, until_us = sorted((started_us(last.run), started_us(record.run)))
     for kind in ("secret", "connection"):
-        for key in sorted({*keys_used_by(job.spec, kind, services.view.resource)}):
+        used = {*keys_used_by(job.spec, kind, services.view.resource)}
+        # A secret in the environment, a file or a vault is no resource, and has no versions.
+        for key in sorted(filter(services.view.resource, used)):
             versions = resource_history(services.history, key).versions
             times = (from_datetime(datetime.fromisoformat(each["created_at"])) for each in versions)
             if any(since_us < time_us <= until_us for time_us in times):

@@ -56,7 +56,7 @@ def debug_here(
             upstream=past.fetch_upstream(Path(scratch, "upstream")),
             results=emptied(results_root(code or Path(), to) / name / str(day)),
         )
-        if (entry := (past.run.get("step_of") or {}).get("index")) is not None:
+        if (step_of := past.run.get("step_of")) and (entry := step_of.get("index")) is not None:
             name = f"{name}[{entry}]"
         print_notice(
             f"{name} really runs on this machine for {day}, so what it writes or sends takes "

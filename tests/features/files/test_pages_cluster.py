@@ -183,7 +183,11 @@ def test_a_job_without_files_or_code_shows_neither(project, pages, requests, nod
         assert "Results" not in unescaped_texts(app)
         assert "Code" not in tabs(app)
         assert sum(sent.url.path.endswith(("/results", "/files")) for sent in requests) == expected
-        assert tabs(pages.open("executions.execution", id=run["id"])) == ["Log", "Details"]
+        assert tabs(pages.open("executions.execution", id=run["id"])) == [
+            "Log",
+            "Details",
+            "Changes",
+        ]
 
 
 def test_the_overview_starts_at_the_latest_success_and_steps_through_days(project, pages):
