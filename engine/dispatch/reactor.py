@@ -129,8 +129,8 @@ class Reactor:
                 self._before_wait.pop()()
         events = self._poller.poll(self._until_due(most_s))
         former_us, self.woke_us = self.woke_us, self._clock.monotonic_us()
-        if not events and self.woke_us - former_us > PAUSE_US:
-            # A poll that a pause of the process interrupted returns nothing once its time is up.
+        if self.woke_us - former_us > PAUSE_US:
+            # A pause of the process during or just after the poll leaves its result out of date.
             # The responses that arrived meanwhile must be read before their timeouts fire.
             events = self._poller.poll(0)
         for descriptor, mask in events:
