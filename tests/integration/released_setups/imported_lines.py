@@ -7,6 +7,7 @@ import sys
 import time
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from itertools import dropwhile
 
 from tests.integration.released_setups.teams_and_imports import fire_time
 from tests.kit.git_server import TOKEN, USER, git_server
@@ -76,11 +77,15 @@ class LineOnAWorkerWithLimits(Setup):
         log = self.folder / "limits"
         log.write_text("")
         job = import_line(self, "limited", f"ulimit -Sn >> {log}; sleep 15; echo ended >> {log}")
+
+        def lines():  # the commands of an earlier use can end before the first one starts
+            return [*dropwhile("ended".__eq__, log.read_text().split())]
+
         for _ in range(17):
             self.start(job)
         with worker(self, "limited", "--places", "16"):
-            self.wait_for(lambda: "ended" in log.read_text())
-        limits = log.read_text().partition("ended")[0].split()
+            self.wait_for(lambda: "ended" in lines())
+        limits = lines()[: lines().index("ended")]
         assert len(limits) <= 16
         assert set(limits) == {"1024"}, "commands do not inherit the limit of their worker"
 
