@@ -23,7 +23,7 @@ from pages.work.run_work import can_repair
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-ROWS_MAX: Final = 8
+ROWS_MAX: Final = 10
 NAMES_MAX: Final = 3
 REPAIR_PERIOD: Final = "30d"
 WORK_MAX: Final = 1_000
