@@ -6,6 +6,7 @@ value counts as changed only if it differs from what the latest successes make u
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -36,6 +37,7 @@ from app.features.executions.schemas import Execution
 from app.features.files.stacks import read_stack
 from app.features.files.transfers import fetch_content
 from app.features.files.upstream import dependency_runs
+from app.features.logs.new_lines import LogComparison
 from app.node.services import Services
 from engine.core.english import counted
 from engine.core.errors import NotReady
@@ -145,8 +147,9 @@ class _Comparison:
         if definitions and (renamed := definitions.renamed_step):
             records[1:] = (record.with_step_renamed(*renamed) for record in records[1:])
         runs = logs.comparable_logs(records[0], records[1])
+        by_step = defaultdict[str, LogComparison](LogComparison)
         step_logs = [
-            await logs.read_step_log(services, name, step_run, records[1:])
+            await logs.read_step_log(services, name, step_run, records[1:], by_step[name])
             for name, step_run in runs[: logs.LOGS_MAX]
         ]
         comparison = cls(services, records, definitions, step_logs)

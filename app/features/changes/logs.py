@@ -10,7 +10,7 @@ from app.features.changes.records import RunRecord
 from app.features.changes.schemas import ChangedLine
 from app.features.changes.wording import quoted
 from app.features.executions.schemas import Execution
-from app.features.logs.new_lines import find_new_lines
+from app.features.logs.new_lines import LogComparison, find_new_lines
 from app.node.services import Services
 from engine.logs.store import COMPARED_RUNS
 from engine.model.runs.cause import LOG_METHODS
@@ -52,14 +52,18 @@ def comparable_logs(record: RunRecord, last: RunRecord) -> list[tuple[str, Execu
 
 
 async def read_step_log(
-    services: Services, name: str, run: Execution, earlier: Sequence[RunRecord]
+    services: Services,
+    name: str,
+    run: Execution,
+    earlier: Sequence[RunRecord],
+    comparison: LogComparison,
 ) -> StepLog:
     """Compare the log of a step's run with those that the step had in the latest successes."""
     steps = [each.steps[name] for each in earlier[:COMPARED_RUNS] if name in each.steps]
     usual = [each["id"] for step in steps for each in step.runs]
     if run["id"] in usual:  # a repair has reused the step
         return StepLog(name, run, [], 0, is_whole=True)
-    found = await find_new_lines(services, run["id"], usual_runs=usual[:LOGS_MAX])
+    found = await find_new_lines(services, run["id"], None, usual[:LOGS_MAX], comparison)
     lines: list[ChangedLine] = [
         {**line, "execution_id": run["id"], "attempt": found["attempt"]} for line in found["lines"]
     ]

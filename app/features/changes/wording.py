@@ -8,7 +8,7 @@ from datetime import date
 from typing import Any, Final
 
 NO_SUCCESS: Final = (
-    "There is nothing to compare with, because Chronos has not run this job to a success before."
+    "There is nothing to compare with, because no earlier run in Chronos has succeeded."
 )
 NAMES_MAX: Final = 4
 NAME_CHARS_MAX: Final = 120

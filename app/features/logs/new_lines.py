@@ -42,15 +42,19 @@ async def find_new_lines(
     execution_id: str,
     attempt: int | None = None,
     usual_runs: Sequence[str] = (),
+    comparison: LogComparison | None = None,
 ) -> NewLines:
     """Return the lines of an attempt's log that `usual_runs` did not have.
 
-    By default, those are the successful runs before it.
+    By default, those are the successful runs before it. Calls with the same `usual_runs` can share
+    a `comparison`, so that their logs are read once.
     """
-    comparison = LogComparison()
+    comparison = comparison or LogComparison()
     async with copied_log(services, execution_id, attempt) as (run, (reader, status)):
-        compared = []
+        compared = comparison.learned_runs
         for usual_id in usual_runs or await run_in_threadpool(_successes_before, services, run):
+            if usual_id in compared:
+                continue
             detail = await find_execution(services, usual_id)
             if detail["attempts_detail"]:  # it was neither marked as done nor imported
                 async with open_log(services, detail, None) as usual:
@@ -85,6 +89,7 @@ class LogComparison:
 
     Attributes:
         is_partial: whether a part of any log was left out.
+        learned_runs: the IDs of the runs whose logs it has.
     """
 
     def __init__(self) -> None:
@@ -92,6 +97,7 @@ class LogComparison:
         self._masked: dict[bytes, str] = {}
         self._cache_max = 0
         self.is_partial = False
+        self.learned_runs: list[str] = []
 
     def learn(self, log: LogReader) -> None:
         """Add the lines of a successful run."""

@@ -210,23 +210,28 @@ def test_a_failed_night_is_inspected_debugged_and_fixed(tmp_path, ctl):
         assert project.files(project.repair("sales"))["chart/chart.png"].startswith(b"\x89PNG")
 
 
-def test_the_entry_of_a_fan_out_that_failed_is_debugged(tmp_path, ctl):
+def test_a_fan_out_is_debugged_at_its_failed_entry_and_all_entries_are_compared(tmp_path, ctl):
     source = """
 from chronos_client import Pipeline
 fan = Pipeline("fan")
 @fan.step
 def numbers():
-    return [1, 0, 2]
+    return [1, FACTOR, 2]
 @fan.step(each=numbers)
 def inverse(number):
     __import__("time").sleep(number)
+    if number == 2 and FACTOR == 0:
+        print("the feed is slow")
     return 1 / number
 """
     with nodes_with_commands(tmp_path / "nodes", 1) as nodes:
         project = Project(tmp_path / "project", node := nodes.leader())
-        project.write({"fan.py": source})
-        project.ctl("apply", "-f", project.folder / "fan.py")
-        project.try_ctl("job", "run", "fan", "--wait", "10m")
+        for factor in (1, 0):
+            project.write({"fan.py": f"FACTOR = {factor}{source}"})
+            project.ctl("apply", "-f", project.folder / "fan.py")
+            project.try_ctl("job", "run", "fan", "--wait", "10m")
+        changes = ctl("--url", node.url, "run", "changes", "fan")[1]
+        assert "One new line in `inverse`: `the feed is slow`" in changes
         status, output = ctl("--url", node.url, "run", "debug", "fan", typed="q\n")
     assert (status, "fan.inverse[1]" in output, "ZeroDivisionError" in output) == (1, True, True)
 
