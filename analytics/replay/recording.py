@@ -42,7 +42,7 @@ CHECKPOINT_EVERY: Final = 256
 MIN_ERROR_STATUS: Final = 400
 
 _PAIR: Final = re.compile(r'("((?:[^"\\]|\\.){1,100})"\s*:\s*)("(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*)')
-_PYTHON_STRING: Final = re.compile(r"""(["'])((?:(?!\1)[^\\]|\\.)*+)(\1?)""")
+_PYTHON_STRING: Final = re.compile(r"""(')((?:[^'\\]|\\.)*)('?)|(")((?:[^"\\]|\\.)*)("?)""")
 _ASSIGNED_NAME: Final = re.compile(r"""(?<![\w-])([\w-]++)["'\]]*+\s*+[:=]\s*+[a-z]?$""")
 
 
@@ -232,7 +232,7 @@ def redact_python(text: str) -> str:
     """
 
     def redact(string: re.Match[str]) -> str:
-        opening, content, closing = string.groups()
+        opening, content, closing = (part for part in string.groups() if part is not None)
         name = _ASSIGNED_NAME.search(
             text[max(0, string.start() - NAME_SUFFIX_LENGTH) : string.start()]
         )
