@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import shutil
 from pathlib import Path
 from typing import Final
 
@@ -22,7 +23,9 @@ from engine.model.parameter import quote_literal
 
 CAUSES_MIGRATION: Final = 12
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
-CHECKPOINT_THRESHOLD: Final = "32MB"
+CHECKPOINT_BYTES: Final = 32_000_000
+CHECKPOINT_DISK_SHARE: Final = 0.05
+"""On a tiny disk, checkpoints are smaller, so that they fit into the space that logs leave free."""
 ALLOCATOR_FLUSH_THRESHOLD: Final = "8MB"  # freed memory above this is returned to the OS
 VERIFIED_BYTES_MAX: Final = 64 << 20
 """Largest history file that is verified in full when opened. Larger ones are verified on read."""
@@ -130,7 +133,9 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
             f"ATTACH {quote_literal(str(file))} AS h (ROW_GROUP_SIZE {ROW_GROUP_SIZE})"
         )
         connection.execute("USE h")
-        connection.execute(f"SET GLOBAL checkpoint_threshold='{CHECKPOINT_THRESHOLD}'")
+        threshold = int(shutil.disk_usage(data_dir).total * CHECKPOINT_DISK_SHARE)
+        threshold = min(threshold or CHECKPOINT_BYTES, CHECKPOINT_BYTES)  # a size may be unknown
+        connection.execute(f"SET GLOBAL checkpoint_threshold='{threshold}B'")
         connection.execute("SET GLOBAL TimeZone='UTC'")
         if replayed:
             # After a failed flush, data can be readable without being on disk. Write the rows of a
