@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from typing import Any
 
 import httpx
@@ -188,6 +189,7 @@ def test_a_run_is_compared_with_the_last_success_before_it_or_a_chosen_run(
     job = create_job(pages.client, "changed", 1)
     hopeless = record(module_node, pages.client, job, failed(1))
     record(module_node, pages.client, job, succeeded(1))
+    time.sleep(0.05)  # a recorded attempt ends 31 ms after its start
     pages.client.jobs.patch(job, {"timeout": "7s", "description": "<img>"})
     failure = record(module_node, pages.client, job, failed(1))
     record(module_node, pages.client, job, succeeded(1))
