@@ -7,6 +7,7 @@ from typing import Final
 
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.english import counted
+from engine.model.incident_identity import Topic
 from engine.raft.membership import THIRD_NODE
 from engine.raft.pysync.status import RaftStatus
 from engine.state.view import View
@@ -102,10 +103,14 @@ def unresolved_alarms(
     just started. Without them, such an incident would be resolved and then opened again.
     """
     for incident in view.incidents() if unknown_nodes or delayed_keys else ():
-        match incident.key.split(":", 3):
-            case ["alarm", code, "", subject] if incident.is_open and code not in _WORKER_CODES:
-                if incident.key in delayed_keys or subject.partition("/")[0] in unknown_nodes:
-                    yield Alarm(code, f"{incident.title}: {incident.cause}", subject)
+        identity = incident.identity
+        is_cluster_alarm = identity.topic is Topic.ALARM and not identity.namespace
+        if incident.is_open and is_cluster_alarm and identity.alarm_code not in _WORKER_CODES:
+            alarm = Alarm(
+                identity.alarm_code, f"{incident.title}: {incident.cause}", identity.subject
+            )
+            if alarm.key in delayed_keys or alarm.subject.partition("/")[0] in unknown_nodes:
+                yield alarm
 
 
 def merge_alarms(*sources: Iterable[Alarm]) -> list[Alarm]:

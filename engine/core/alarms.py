@@ -132,9 +132,14 @@ class Alarm:
         return f"alarm:{self.code}:{self.namespace}:{subject}"
 
     @property
+    def text_without_numbers(self) -> str:
+        """What identifies the alarm's incident in releases up to 0.1.2, and for plain text."""
+        return _QUANTITY.sub("", self.message)[:200]
+
+    @property
     def text_key(self) -> str:
-        """The key of the alarm's incident in releases up to 0.1.2, and for plain text."""
-        return "alarm:" + _QUANTITY.sub("", self.message)[:200]
+        """The key of an incident that is identified by `text_without_numbers`."""
+        return f"alarm:{self.text_without_numbers}"
 
     @property
     def topic(self) -> str:

@@ -17,6 +17,8 @@ from msgspec import UNSET, UnsetType, field
 from engine.core.clock import DAY_US
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
+from engine.model.former_incident_keys import identity_from_key
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.workflows.workflow import is_step, workflow_id
 
 LAST_TEST: Final = "last_test"
@@ -108,7 +110,7 @@ class Incident(Record, frozen=True, kw_only=True):
 
     All instants are microseconds UTC, or 0 if the event has not happened.
 
-    `key` identifies the cause; later alerts with the same key join the incident. `jobs` holds the
+    Later alerts with the same `identity` join the incident; `key` is its text. `jobs` holds the
     first few affected jobs, and `jobs_total` counts all of them. `last_us` is the fire time of the
     latest alert, accurate to a minute. `openings` increases each time the problem returns soon
     after being resolved. `by` and `note` come from the user who responded.
@@ -147,6 +149,19 @@ class Incident(Record, frozen=True, kw_only=True):
     snoozed_until_us: Instant | UnsetType = UNSET
     mail_output: str | bool | UnsetType = UNSET
     """Set as in the job if this only holds the messages with what a run printed."""
+    recorded_identity: IncidentIdentity | UnsetType = UNSET
+    """Unset if the incident was opened below log level 7. Read `identity` instead."""
+
+    @property
+    def identity(self) -> IncidentIdentity:
+        """What the incident is about."""
+        return self.recorded_identity or identity_from_key(self.key, self.affected or self.jobs)
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether the incident is about a common cause, so that more jobs may join it."""
+        has_jobs = self.kind is not AlertKind.ALARM
+        return has_jobs and bool(self.namespace) and self.identity.namespace == self.namespace
 
     @property
     def is_open(self) -> bool:
@@ -164,7 +179,7 @@ class Incident(Record, frozen=True, kw_only=True):
     def is_repairable(self) -> bool:
         """Whether the incident is about lost work, and not a pause or rollback that followed."""
         is_loss = self.kind in (AlertKind.FAILED, AlertKind.MISSED, AlertKind.NOT_DONE)
-        return is_loss and not self.key.startswith(("paused", "canary"))
+        return is_loss and self.identity.topic not in (Topic.PAUSED, Topic.CANARY)
 
     @property
     def lost_since_us(self) -> Instant:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 import duckdb
 import structlog
 
-from app.features.notifications.alerts import COST_KEY_PREFIX, Alert, open_alerts
+from app.features.notifications.alerts import Alert, open_alerts
 from app.features.notifications.rules import rules_of
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
@@ -18,6 +18,7 @@ from engine.core.ids import Instant
 from engine.history.readable import Readable
 from engine.model.demo import is_demo_resource
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.state.view import View
 
 if TYPE_CHECKING:
@@ -84,23 +85,28 @@ class BudgetMonitor:
             return
         evaluator = BudgetEvaluator(cost_data, now)
         for budget in budgets:
-            keys = [
-                f"budget:{rule.key}:{COST_KEY_PREFIX}{budget.name}"
+            identities = [
+                IncidentIdentity(topic=Topic.COST, rule=rule.key, subject=budget.name)
                 for rule in rules
                 if rule.is_demo or not is_demo_resource(budget)
             ]
             with contained("budget", budget.name) as outcome:
-                yield from _budget_alerts(evaluator.evaluate(budget), keys, now)
+                yield from _budget_alerts(evaluator.evaluate(budget), identities, now)
             if outcome.error is not None:  # its state is unknown, so its incidents stay open
-                alerts = open_alerts(self._view, now, AlertKind.BUDGET)
-                yield from (alert for alert in alerts if alert.key in keys)
+                for identity in identities:
+                    yield from open_alerts(self._view, now, identity)
 
 
-def _budget_alerts(standing: BudgetStatus, keys: Sequence[str], now: Instant) -> list[Alert]:
-    """Return a cost budget's alert for each incident key, unless it is within its limit."""
+def _budget_alerts(
+    standing: BudgetStatus, identities: Sequence[IncidentIdentity], now: Instant
+) -> list[Alert]:
+    """Return a cost budget's alert for each of its incidents, unless it is within its limit."""
     if standing.state == "kept":
         return []
     verb = "" if standing.state.startswith("will") else "is "
     title = f"The budget {standing.name} {verb}{standing.state}"
     since = standing.period.since
-    return [Alert(AlertKind.BUDGET, key, since, now, title, standing.summary) for key in keys]
+    return [
+        Alert(AlertKind.BUDGET, identity, since, now, title, standing.summary)
+        for identity in identities
+    ]

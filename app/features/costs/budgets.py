@@ -21,11 +21,11 @@ from app.features.costs.breakdown import (
 )
 from app.features.costs.current_costs import CurrentCosts
 from app.features.costs.expected_runs import ExpectedRuns, jobs_with_steps
-from app.features.notifications.alerts import COST_KEY_PREFIX
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.english import counted
 from engine.core.ids import Instant
 from engine.model.calendar import iso_date
+from engine.model.incident_identity import Topic
 from engine.model.jobs.job import Job
 from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
 from engine.model.resource import Resource
@@ -234,12 +234,8 @@ def budget_alerts(source: CostSource, now: Instant) -> list[AttributionAlert]:
     statuses = {status.name: status for status in budget_statuses(source, now)}
     alerts: dict[str, AttributionAlert] = {}
     for incident in source.view.incidents():
-        name = incident.key.rpartition(f":{COST_KEY_PREFIX}")[2]
-        if (
-            not incident.is_open
-            or f":{COST_KEY_PREFIX}" not in incident.key
-            or name not in statuses
-        ):
+        name = incident.identity.subject
+        if not (incident.is_open and incident.identity.topic is Topic.COST and name in statuses):
             continue
         about = budget_document(statuses[name])
         alerts[name] = {  # each alert rule opens its own incident

@@ -22,6 +22,7 @@ from engine.core.clock import to_datetime
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.execution import Execution
 from engine.state.view import View
@@ -62,11 +63,10 @@ def active_batches(
             for since, until in ((before, last), (last, following)):
                 parts = list(_parts(view, jobs, opened, since, until, now))
                 if any(part.is_member for part in parts):
-                    day, _ = _local_day_and_time(rule, until)
-                    key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
+                    key = batch_identity(rule, until).key
                     batches.append(WatchedBatch(rule, BatchForecastRequest(key, now, until, parts)))
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
-            refused += open_alerts(view, now, AlertKind.FORECAST, f":{rule.key}:")
+            refused += open_alerts(view, now, IncidentIdentity(topic=Topic.FORECAST, rule=rule.key))
     return batches, refused
 
 
@@ -110,6 +110,12 @@ def _parts(
             )
 
 
+def batch_identity(rule: Rule, deadline_us: Instant) -> IncidentIdentity:
+    """Return the identity of the incident about the batch that has this deadline."""
+    day, _ = _local_day_and_time(rule, deadline_us)
+    return IncidentIdentity(topic=Topic.FORECAST, rule=rule.key, subject=day)
+
+
 def forecast_alert(view: View, watched_batch: WatchedBatch, end: BatchEnd) -> Alert | None:
     """Return an alert if a batch of runs has missed or will likely miss its deadline, or None."""
     rule, batch = watched_batch
@@ -129,7 +135,7 @@ def forecast_alert(view: View, watched_batch: WatchedBatch, end: BatchEnd) -> Al
     last = f"; {name_of(job)} makes it late" if job else ""
     return Alert(
         kind=AlertKind.FORECAST,
-        key=batch.key,
+        identity=batch_identity(rule, batch.by_us),
         at=batch.now_us,
         observed_at=batch.now_us,
         title=f"The batch of {_name(rule)} {verdict} by {rule.spec.done_by}",
@@ -147,7 +153,8 @@ def _too_many(rule: Rule, count: int, now: Instant) -> Alert:
         f"the rule covers {count:,} jobs, but at most {limits.FORECAST_JOBS.maximum:,} can be "
         "forecast: narrow it with tags"
     )
-    return Alert(AlertKind.FORECAST, f"{AlertKind.FORECAST}:{rule.key}:", now, now, title, cause)
+    identity = IncidentIdentity(topic=Topic.FORECAST, rule=rule.key)
+    return Alert(AlertKind.FORECAST, identity, now, now, title, cause)
 
 
 def _name(rule: Rule) -> str:

@@ -67,7 +67,7 @@ class Forecaster:
         rules = await asyncio.to_thread(rules_of, view)
         if not any(AlertKind.FORECAST in rule.spec.on for rule in rules):
             return []
-        from app.features.forecasts.batches import active_batches, forecast_alert
+        from app.features.forecasts.batches import active_batches, batch_identity, forecast_alert
 
         batches, alerts = await asyncio.to_thread(active_batches, view, rules, now)
         while batches:  # an error may end the process, so the remaining batches get a new one
@@ -80,6 +80,7 @@ class Forecaster:
                                 alert for end in ends if (alert := forecast_alert(view, item, end))
                             ]
                     if outcome.error is not None:
-                        alerts += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)
+                        identity = batch_identity(item.rule, item.batch.by_us)
+                        alerts += open_alerts(view, now, identity)
                         break
         return alerts

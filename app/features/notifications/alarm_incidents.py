@@ -3,19 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final
 
 from app.features.notifications.alerts import Alert
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.ids import Instant
 from engine.model.incident import AlertKind, Incident
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.state.view import View
-
-_TEXT_KEY_STARTS: Final = {
-    AlarmCode.RESOURCES_SUSPENDED: "alarm:resources are suspended because their owners",
-    AlarmCode.CHANNEL_FAILING: "alarm:a notification ",
-}
-"""How the stored keys of incidents start, if they were opened before alarms had codes."""
 
 
 def alarm_alerts(
@@ -27,17 +21,16 @@ def alarm_alerts(
     a node may become the leader, and for an incident that is already open under it.
     """
     for alarm in alarms:
-        key = alarm.text_key
+        identity = IncidentIdentity(
+            topic=Topic.ALARM_TEXT, alarm_code=str(alarm.code), subject=alarm.text_without_numbers
+        )
+        key = identity.key
         is_open = any(old.key == key and old.is_open for old in (*view.incidents(), *local))
         if alarm.code != AlarmCode.OTHER and view.rules().keys_alarms_by_code and not is_open:
-            key = alarm.key
+            identity = identity.replace(
+                topic=Topic.ALARM, namespace=alarm.namespace, subject=alarm.subject
+            )
         title, _, cause = alarm.message.partition(": ")
         yield Alert(
-            AlertKind.ALARM, key, now, now, title, cause or title, namespace=alarm.namespace
+            AlertKind.ALARM, identity, now, now, title, cause or title, namespace=alarm.namespace
         )
-
-
-def is_about(incident: Incident, code: AlarmCode) -> bool:
-    """Return whether an incident is about an alarm with this code."""
-    prefix = f"alarm:{code}:"
-    return incident.key.startswith((prefix, _TEXT_KEY_STARTS.get(code, prefix)))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import AlertKind, Incident
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.state.view import View
 from engine.timing.parse import MANUALLY
@@ -15,10 +16,6 @@ from engine.timing.parse import MANUALLY
 if TYPE_CHECKING:
     from app.features.notifications.failed_steps import FailedStep
 
-COST_KEY_PREFIX: Final = "cost:"
-"""Marks the key of an alert about a cost budget. It follows the alert rule's key."""
-PAUSE_TOPIC: Final = "paused"
-"""Starts the key of an alert about a job that `pause_after_failures` has paused."""
 RECURRENCE_WINDOW_US: Final = 600_000_000
 """A problem that returns within this time counts as the same problem."""
 FRESH_US: Final = 300_000_000
@@ -30,14 +27,14 @@ class AlertGroup(NamedTuple):
 
     Attributes:
         title: that of an incident with several jobs, whose names replace `{jobs}`.
-        outage: the key of the outage of the job's target, if that gave no usable response.
+        outage: the outage of the job's target, if that gave no usable response.
         is_general: the title also fits a single job.
         is_presumed: the jobs have only a symptom in common, so it takes many to share an incident.
     """
 
-    key: str
+    problem: IncidentIdentity
     title: str
-    outage: str = ""
+    outage: IncidentIdentity | None = None
     is_general: bool = False
     is_presumed: bool = False
 
@@ -46,7 +43,7 @@ class Alert(NamedTuple):
     """One observation of a problem that may lead to a notification.
 
     Attributes:
-        key: that of its incident. Before grouping, it consists of a topic and the job's ID.
+        identity: that of its incident. Before grouping, it is that of the job's own incident.
         at: the fire time that the alert concerns.
         observed_at: when the problem was observed.
         namespace: the job's namespace, for failed and missed runs, or that of an alarm.
@@ -64,7 +61,7 @@ class Alert(NamedTuple):
     """
 
     kind: AlertKind
-    key: str
+    identity: IncidentIdentity
     at: Instant
     observed_at: Instant
     title: str
@@ -85,25 +82,38 @@ class Alert(NamedTuple):
     has_other_cause: bool = False
     mail_output: str | bool = False
 
+    @property
+    def key(self) -> str:
+        """The key of the alert's incident."""
+        return self.identity.key
 
-def job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any) -> Alert:
-    """Build an alert about a job. Its alerts with the same topic form one incident."""
-    key, title = f"{topic}:{job.id}", f"{name_of(job)} {problem}"
-    return Alert(kind, key, title=title, job_id=job.id, namespace=job.namespace, job=job, **fields)
+
+def job_alert(
+    kind: AlertKind, problem: Topic | IncidentIdentity, job: Job, predicate: str, **fields: Any
+) -> Alert:
+    """Build an alert about a job, whose title is the job's name and `predicate`."""
+    if isinstance(problem, Topic):
+        problem = IncidentIdentity(topic=problem)
+    identity, title = problem.replace(job=job.id), f"{name_of(job)} {predicate}"
+    return Alert(
+        kind, identity, title=title, job_id=job.id, namespace=job.namespace, job=job, **fields
+    )
 
 
-def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> Iterator[Alert]:
-    """Yield placeholder alerts so that incidents of a kind with `part` in their key stay open."""
+def open_alerts(view: View, now: Instant, problem: IncidentIdentity) -> Iterator[Alert]:
+    """Yield placeholder alerts, so that the incidents that are cases of a problem stay open."""
     for incident in view.incidents():
-        if incident.kind is kind and incident.is_open and part in incident.key:
-            alert = Alert(kind, incident.key, incident.last_us, now, incident.title, incident.cause)
+        if incident.is_open and (identity := incident.identity).is_case_of(problem):
+            alert = Alert(
+                incident.kind, identity, incident.last_us, now, incident.title, incident.cause
+            )
             for job_id in incident.jobs or ("",):
                 if not incident.recovered_us(job_id):
                     yield alert._replace(job_id=job_id)
 
 
 def digest(*texts: str) -> str:
-    """Return a short hash, because the key of an incident must not quote a log."""
+    """Return a short hash, for a field of an incident's identity."""
     return sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
 
 

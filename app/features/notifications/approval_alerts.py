@@ -12,6 +12,7 @@ from app.features.notifications.alerts import (
 from app.features.notifications.rules import Rule
 from engine.core.ids import Instant
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.state.view import View
 
 
@@ -26,13 +27,14 @@ def approval_alerts(view: View, rules: Sequence[Rule], now: Instant) -> Iterator
             job_alert,
             AlertKind.APPROVAL,
             job=job,
-            problem="is waiting for approval",
+            predicate="is waiting for approval",
             at=job.updated_at,
             observed_at=now,
         )
         if job.needs_review:
             cause = f"version {job.version} does not run until another user approves it"
-            yield alert("approval", cause=cause)
+            yield alert(Topic.APPROVAL, cause=cause)
         for run, step, message in view.pending_approvals(job):
             cause = f"step {step}: {message or 'approve or reject it'}"
-            yield alert(f"approval:{run}:{step}", cause=cause, execution_id=run)
+            problem = IncidentIdentity(topic=Topic.APPROVAL, subject=f"{run}:{step}")
+            yield alert(problem, cause=cause, execution_id=run)

@@ -29,6 +29,7 @@ from engine.core.containment import contained
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.recent_failures import PastFailure
 from engine.model.incident import AlertKind, Incident
+from engine.model.incident_identity import IncidentIdentity
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
@@ -63,7 +64,7 @@ class _Entry(NamedTuple):
 
 
 class AlertCollector:
-    """A Raft log subscriber that remembers the latest alert of each key and cause.
+    """A Raft log subscriber that remembers the latest alert of each identity and cause.
 
     Attributes:
         index: the last log entry whose alerts were collected.
@@ -77,7 +78,7 @@ class AlertCollector:
         self._number = count(1)
         self.index = 0
         self.gaps: list[tuple[int, int]] = []
-        self._entries: dict[tuple[str, str], _Entry] = {}
+        self._entries: dict[tuple[IncidentIdentity, IncidentIdentity | None], _Entry] = {}
         self._success_rules: list[Rule] | None = None
         self._warning_rules: list[Rule] = []
         self._warned: dict[JobId, ExecutionId] = {}
@@ -235,7 +236,8 @@ class AlertCollector:
 
     def _remember(self, alert: Alert, index: int) -> None:
         with self._lock:
-            entries, key = self._entries, (alert.key, alert.group.key if alert.group else "")
+            entries = self._entries
+            key = alert.identity, alert.group.problem if alert.group else None
             if key in entries and entries[key].log_index > index:
                 return
             replaced = entries.pop(key, None)

@@ -7,8 +7,6 @@ from typing import Final
 
 from app.features.notifications.alarm_incidents import alarm_alerts
 from app.features.notifications.alerts import (
-    COST_KEY_PREFIX,
-    PAUSE_TOPIC,
     Alert,
     AlertGroup,
     job_alert,
@@ -31,6 +29,7 @@ from engine.guard.need import job_of_run
 from engine.history.readable import Readable
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.pause import AUTOMATIC_PAUSE
 from engine.model.workflows.workflow import is_step
 from engine.state.view import View
@@ -58,10 +57,10 @@ def ongoing_alerts(
     the cost budget alerts. If either is None (not evaluated yet), its open incidents stay open.
     Deadlines need the `history`.
     """
-    yield from open_alerts(view, now, AlertKind.FORECAST) if foreseen is None else foreseen
-    yield from (
-        open_alerts(view, now, AlertKind.BUDGET, f":{COST_KEY_PREFIX}") if spent is None else spent
-    )
+    for topic, alerts in ((Topic.FORECAST, foreseen), (Topic.COST, spent)):
+        yield from (
+            open_alerts(view, now, IncidentIdentity(topic=topic)) if alerts is None else alerts
+        )
     yield from _circuit_alerts(view, now)
     yield from _pause_alerts(view, now)
     if approval_rules := [rule for rule in rules if AlertKind.APPROVAL in rule.spec.on]:
@@ -80,8 +79,8 @@ def ongoing_alerts(
                 assert history is not None, "deadlines need the history"
                 yield from deadline_alerts(view, history, rule, now)
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
-            for kind in (AlertKind.BUDGET, AlertKind.LONG, AlertKind.NOT_DONE):
-                yield from open_alerts(view, now, kind, f":{rule.key}:")
+            for topic in (Topic.BUDGET, Topic.COST, Topic.LONG, Topic.NOT_DONE):
+                yield from open_alerts(view, now, IncidentIdentity(topic=topic, rule=rule.key))
     if any(AlertKind.FINDING in rule.spec.on for rule in rules):
         yield from _anomaly_alerts(view, now)
     yield from alarm_alerts(view, alarms(), now)
@@ -95,13 +94,14 @@ def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:
         has_job = not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
         if finding.state is not FindingState.OPEN or not has_job:
             continue
-        kind, job, key = AlertKind.FINDING, view.job(finding.job_id), f"finding:{finding.id}"
+        kind, job = AlertKind.FINDING, view.job(finding.job_id)
+        own = IncidentIdentity(topic=Topic.ANOMALY, subject=finding.id)
         # An incident from before the group formed continues, or it would be reported as resolved.
-        if job and finding.group and key not in open_keys:
-            group = AlertGroup(f"finding:{finding.group}", "{jobs} have the same anomaly")
+        if job and finding.group and own.key not in open_keys:
+            group = AlertGroup(own.replace(subject=finding.group), "{jobs} have the same anomaly")
             yield job_alert(
                 kind,
-                group.key,
+                group.problem,
                 job,
                 "has an anomaly",
                 at=finding.first_us,
@@ -111,7 +111,7 @@ def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:
             )
         else:
             title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
-            yield Alert(kind, key, finding.first_us, now, title, finding.evidence, finding.job_id)
+            yield Alert(kind, own, finding.first_us, now, title, finding.evidence, finding.job_id)
 
 
 def _pause_alerts(view: View, now: Instant) -> Iterator[Alert]:
@@ -121,14 +121,14 @@ def _pause_alerts(view: View, now: Instant) -> Iterator[Alert]:
         if is_automatic and (job := view.job(pause.scope.value)):
             yield job_alert(
                 AlertKind.FAILED,
-                PAUSE_TOPIC,
+                Topic.PAUSED,
                 job,
                 "was paused because it keeps failing",
                 at=pause.from_us,
                 observed_at=now,
                 cause=f"{pause.note}: chronosctl job resume {pause.id}",
                 group=AlertGroup(
-                    PAUSE_TOPIC,
+                    IncidentIdentity(topic=Topic.PAUSED),
                     "Several jobs were paused because they keep failing",
                     is_presumed=True,
                 ),
@@ -172,8 +172,8 @@ def _error_budget_alerts(
                 f"{failed:,} of {runs:,} runs failed or were missed in 30 days, and the objective "
                 f"allows {int(allowed):,}"
             )
-            key = f"budget:{rule.key}:{job_id}"
-            yield Alert(AlertKind.BUDGET, key, now, now, title, cause, job_id)
+            identity = IncidentIdentity(topic=Topic.BUDGET, rule=rule.key, job=job_id)
+            yield Alert(AlertKind.BUDGET, identity, now, now, title, cause, job_id)
 
 
 def _long_run_alerts(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
@@ -189,8 +189,15 @@ def _long_run_alerts(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
                     )
                     yield alert._replace(execution_id=execution.id)
                     continue
-                key = f"long:{rule.key}:{execution.id}"
+                identity = IncidentIdentity(topic=Topic.LONG, rule=rule.key, subject=execution.id)
                 kind, fire_us = AlertKind.LONG, execution.scheduled_us
                 yield Alert(
-                    kind, key, fire_us, now, title, "the run has not finished", job.id, execution.id
+                    kind,
+                    identity,
+                    fire_us,
+                    now,
+                    title,
+                    "the run has not finished",
+                    job.id,
+                    execution.id,
                 )

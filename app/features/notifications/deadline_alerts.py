@@ -22,6 +22,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.work import last_done, read_work
 from engine.history.readable import Readable
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Job
 from engine.model.jobs.job_references import job_started_by
 from engine.model.runs.execution import Status
@@ -43,16 +44,18 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
         return
     # Read the state first, so that a run that ends meanwhile is found in the history.
     unfinished = {key: _unfinished(view, job, since, until) for key, (job, _) in due.items()}
+    problem = IncidentIdentity(topic=Topic.NOT_DONE, rule=rule.key)
     if not history.wait_for(view.applied_index, HISTORY_WAIT_S):
-        yield from open_alerts(view, now, AlertKind.NOT_DONE, f":{rule.key}:")
+        yield from open_alerts(view, now, problem)
         return
     outcomes: dict[str, list[WorkRecord]] = {key: [] for key in due}
     for work in read_work(history, dict.fromkeys(due, (since + 1, until + 1))):
         if work.cause.has_fire_time:
             outcomes[work.job_id].append(work)
     successes = last_done(history, due, since)
-    topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
-    group = AlertGroup(f"{topic}:{until}", f"{{jobs}} were not done by {rule.spec.done_by}")
+    group = AlertGroup(
+        problem.replace(subject=str(until)), f"{{jobs}} were not done by {rule.spec.done_by}"
+    )
     late = {
         key: cause
         for key in due
@@ -71,9 +74,9 @@ def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> 
         own_run = lost[-1] if lost else ""
         yield job_alert(
             AlertKind.NOT_DONE,
-            topic,
-            job,
             problem,
+            job,
+            f"was not done by {rule.spec.done_by}",
             at=fire_us,
             observed_at=now,
             cause=failure.cause if failure else late[key],

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from app.features.notifications.alarm_incidents import is_about
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.ids import Instant
 from engine.model.incident import Message
@@ -23,7 +22,7 @@ def delivery_alarms(view: View, now: Instant) -> Iterator[Alarm]:
     latest: dict[str, Message] = {}
     for incident in view.incidents():
         # The failure to report this alarm to the broken channel must not prolong the alarm.
-        is_own = is_about(incident, AlarmCode.CHANNEL_FAILING)
+        is_own = incident.identity.alarm_code == AlarmCode.CHANNEL_FAILING
         for message in incident.messages:
             if message.due_us is None and not (is_own and message.error):
                 other = latest.get(message.channel, message)

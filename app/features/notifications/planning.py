@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import UNSET, structs
 
 from app.features.notifications.alerts import RECURRENCE_WINDOW_US, Alert
-from app.features.notifications.grouping import JOBS_MAX, Grouper, is_shared, job_name_of
+from app.features.notifications.grouping import JOBS_MAX, Grouper, job_name_of
 from app.features.notifications.routing import with_messages
 from app.features.notifications.rules import Rule
 from app.features.notifications.tracking import (
@@ -96,6 +96,8 @@ def plan(
             incident = downgraded(incident, level)
         if incident != before:
             changed.append(incident)
+    if not rules_at(level).records_incident_identities:  # older nodes know only the key
+        return [structs.replace(incident, recorded_identity=UNSET) for incident in changed]
     return changed
 
 
@@ -178,7 +180,7 @@ def _described(incident: Incident, alerts: list[Alert]) -> Incident:
         incident, cause=alerts[-1].cause, execution_id=alerts[-1].execution_id
     )
     groups, roots = [alert.group for alert in alerts if alert.group], incident.root_jobs
-    if not (groups and roots and is_shared(incident)):
+    if not (groups and roots and incident.is_shared):
         return incident
     group, name, title = groups[-1], incident.affected[roots[0]].name, incident.title
     if is_common := len(roots) > 1 or group.is_general:
@@ -207,6 +209,7 @@ def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Inc
     return Incident(
         id=incident_id(alert.key, now),
         key=alert.key,
+        recorded_identity=alert.identity,
         kind=alert.kind,
         title=alert.title,
         cause=alert.cause,

@@ -299,7 +299,7 @@ class MessageRenderer:
                 ("Acknowledge", api + answer if api and answer else ""),
             ]
         if incident.kind is AlertKind.FINDING:
-            anomaly = re.split("[:@]", incident.key)[1]
+            anomaly = incident.identity.subject
             links.append(("Anomaly", console_page_url(console, "anomalies", finding=anomaly)))
         if self._outstanding.command if self._is_over else self._repairable_jobs():
             links.append(("Repair", console_page_url(console, "notifications", repair=incident.id)))

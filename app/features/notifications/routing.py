@@ -7,18 +7,17 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from app.features.notifications.alerts import (
-    PAUSE_TOPIC,
     RECURRENCE_WINDOW_US,
     job_in,
     recorded_job,
 )
-from app.features.notifications.grouping import is_shared
 from app.features.notifications.outbox import Outbox
 from app.features.notifications.rules import Rule
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
+from engine.model.incident_identity import Topic
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
@@ -122,7 +121,7 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
     if spec.is_quiet(now):
         return None
     if kind in _RULE_SPECIFIC_KINDS:
-        is_own = kind in spec.on and incident.key.startswith(f"{kind}:{rule.key}:")
+        is_own = kind in spec.on and incident.identity.rule == rule.key
         return [job for job in incident.jobs if job in incident.affected] if is_own else None
     if not incident.jobs:
         if kind not in spec.on or not spec.covers_namespace(incident.namespace):
@@ -146,7 +145,7 @@ def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list
     """Return a job of an incident, and its workflows, as far as an alert rule applies to them."""
     spec, kind = rule.spec, incident.kind_of(job_id)
     job = job_in(view, incident, job_id) if kind in spec.on else None
-    if job is None or (job.namespace != incident.namespace and is_shared(incident)):
+    if job is None or (job.namespace != incident.namespace and incident.is_shared):
         return []
     candidates = [job]
     # A rule without selectors applies to the job itself, unless it yields to another rule.
@@ -160,7 +159,7 @@ def _selected(view: View, rule: Rule, incident: Incident, job_id: JobId) -> list
 
 def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bool:
     """Return whether a job has had the consecutive losses that an alert rule waits for."""
-    if threshold == 1 or incident.key.startswith(PAUSE_TOPIC):
+    if threshold == 1 or incident.identity.topic is Topic.PAUSED:
         return True
     affected, last = incident.affected.get(job.id), view.last_run(workflow_id(job.id))
     recorded = affected.losses if affected else 0
@@ -190,7 +189,7 @@ def _channels(
     namespaces = {incident.namespace}
     if incident.kind is AlertKind.ALARM:
         namespaces.add("")  # a rule that receives the cluster's alarms receives all of them
-    if incident.jobs and not is_shared(incident):
+    if incident.jobs and not incident.is_shared:
         jobs = (job_in(view, incident, job_id) for job_id in incident.jobs)
         namespaces = {job.namespace for job in jobs if job} or {""}
     if not names:

@@ -17,6 +17,7 @@ from engine.core.failure_text import with_cause
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name, uses_shared_server
 from engine.model.incident import AlertKind
+from engine.model.incident_identity import IncidentIdentity, Topic
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.cause import Cause
@@ -98,24 +99,27 @@ def _failure_group(event: ExecutionEnded) -> AlertGroup:
     if target and run.awaits:
         return outage_group(target)
     if target and uses_shared_server(job.spec.protocol) and not cause.is_false_condition:
-        title, outage = f"{{jobs}} failed at {target}", outage_group(target).key
+        title, outage = f"{{jobs}} failed at {target}", outage_group(target).problem
         if result and result.status_code in _TARGET_DOWN_CODES and not result.is_injected_failure:
-            return AlertGroup(f"{outage}:{digest(cause.masked)}", title, outage)
-        return AlertGroup(f"failed:{digest(target, cause.masked)}", title)
+            return AlertGroup(outage.replace(fingerprint=digest(cause.masked)), title, outage)
+        return AlertGroup(_failure(target, cause.masked), title)
     has_timed_out = result is not None and result.outcome is AttemptOutcome.TIMEOUT
     is_symptom = has_timed_out or cause.is_false_condition or not cause.is_explained
     if not is_symptom:
-        key = f"failed:{digest(cause.masked, *_SERVER.findall(cause.line))}"
-        return AlertGroup(key, "{jobs} failed with the same cause")
+        problem = _failure(cause.masked, *_SERVER.findall(cause.line))
+        return AlertGroup(problem, "{jobs} failed with the same cause")
     # A symptom suggests a common cause only if many jobs of one host have it.
-    key = f"failed:{digest(target or job.id, cause.masked)}"
-    return AlertGroup(key, "{jobs} failed", is_presumed=True)
+    return AlertGroup(_failure(target or job.id, cause.masked), "{jobs} failed", is_presumed=True)
+
+
+def _failure(*cause: str) -> IncidentIdentity:
+    return IncidentIdentity(topic=Topic.FAILED, fingerprint=digest(*cause))
 
 
 def outage_group(target: str) -> AlertGroup:
     """Return the cause of the runs that wait for a target's circuit breaker."""
-    key = f"failed:{target}"
-    return AlertGroup(key, f"{target} is not responding", outage=key, is_general=True)
+    outage = IncidentIdentity(topic=Topic.FAILED, subject=target)
+    return AlertGroup(outage, f"{target} is not responding", outage=outage, is_general=True)
 
 
 def is_behind_open_circuit(view: View, run: Execution) -> bool:
@@ -143,7 +147,7 @@ def run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, group: Ale
     """Build the alert for a run that failed, or that is waiting for its target."""
     return job_alert(
         AlertKind.FAILED,
-        "failed",
+        Topic.FAILED,
         job,
         "failed",
         at=run.scheduled_us,
@@ -163,26 +167,33 @@ def experiment_alert(
     All of the experiment's jobs in one namespace share an incident.
     """
     title = f"Experiment {experiment}: injected failures"
+    problem = IncidentIdentity(topic=Topic.EXPERIMENT, subject=experiment)
     return job_alert(
         AlertKind.EXPERIMENT,
-        "experiment",
+        Topic.EXPERIMENT,
         job,
         "failed in an experiment",
         at=fire_us,
         observed_at=seen_us,
         cause=cause,
-        group=AlertGroup(f"experiment:{experiment}", title, is_general=True),
+        group=AlertGroup(problem, title, is_general=True),
         runs_disabled=not job.enabled,
     )
 
 
 def _late_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
-    group = AlertGroup("missed", "Fire times were missed", is_general=True)
+    group = AlertGroup(
+        IncidentIdentity(topic=Topic.MISSED), "Fire times were missed", is_general=True
+    )
     if event.job.spec.runs_elsewhere:
-        group = AlertGroup("heartbeats", "Several heartbeats missed their pings", is_presumed=True)
+        group = AlertGroup(
+            IncidentIdentity(topic=Topic.HEARTBEATS),
+            "Several heartbeats missed their pings",
+            is_presumed=True,
+        )
     return job_alert(
         AlertKind.MISSED,
-        "missed",
+        Topic.MISSED,
         event.job,
         "missed its ping" if event.job.spec.runs_elsewhere else "missed a run",
         at=event.last_us,
@@ -199,28 +210,29 @@ def _missed_run_alert(
     names = job.spec.depends_on if reason is Reason.DEPENDENCY else ()
     works = (view.dependency_outcome(other.id, fire_us) for other in map(view.job, names) if other)
     unmet = [work for work in works if work and work.status is not Status.SUCCESS]
-    key = f"lost:{reason}:{digest(*sorted(work.job_id for work in unmet))}"
+    upstream = digest(*sorted(work.job_id for work in unmet))
+    problem = IncidentIdentity(topic=Topic.LOST, subject=str(reason), fingerprint=upstream)
     return job_alert(
         AlertKind.MISSED,
-        "lost",
+        Topic.LOST,
         job,
         "missed a run",
         at=fire_us,
         observed_at=seen_us,
         cause=f"the latest run was {cause}",
-        group=AlertGroup(key, "{jobs} missed a run", is_presumed=not unmet),
+        group=AlertGroup(problem, "{jobs} missed a run", is_presumed=not unmet),
         blocked_by=tuple(work.job_id for work in unmet if work.outcome.is_loss),
         runs_disabled=not job.enabled,
     )
 
 
 def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
-    """Build the alert for a successful run. Each run has its own key."""
+    """Build the alert for a successful run. Each run has its own identity."""
     run = event.execution
     took = approximate_duration(event.completed_us - (run.started_us or event.completed_us))
     return job_alert(
         AlertKind.SUCCEEDED,
-        f"succeeded:{run.id}",
+        IncidentIdentity(topic=Topic.SUCCEEDED, subject=run.id),
         event.job,
         "succeeded",
         at=run.scheduled_us,
@@ -236,7 +248,7 @@ def output_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
     notice = success_alert(event, seen_us)
     host = f" on {event.execution.node}" if job.spec.labels else ""
     return notice._replace(
-        key=f"output:{event.execution.id}",
+        identity=IncidentIdentity(topic=Topic.OUTPUT, subject=event.execution.id),
         title=f"Output of {name_of(job)}{host}",
         cause=f"the run failed: {error}" if error else notice.cause,
         mail_output=job.spec.mail_output if is_login(job.spec.target) else True,
@@ -247,16 +259,17 @@ def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Insta
     """Build the alert for a successful run's warnings. Without any, it ends the earlier alert."""
     more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""
     shared = Cause.of_line(warnings[0]).masked if warnings else ""
+    problem = IncidentIdentity(topic=Topic.WARNING, fingerprint=digest(shared))
     return job_alert(
         AlertKind.WARNING,
-        "warning" if warnings else "no-warning",
+        Topic.WARNING if warnings else Topic.NO_WARNING,
         event.job,
         "succeeded with warnings",
         at=event.execution.scheduled_us,
         observed_at=seen_us,
         cause=f"{warnings[0]}{more}" if warnings else "",
         execution_id=event.execution.id,
-        group=AlertGroup(f"warning:{digest(shared)}", "{jobs} succeeded with the same warning"),
+        group=AlertGroup(problem, "{jobs} succeeded with the same warning"),
         runs_disabled=not event.job.enabled,
         is_over=not warnings,
     )
@@ -265,8 +278,14 @@ def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Insta
 def rollback_alert(event: CanaryEnded, seen_us: Instant) -> Alert:
     """Build the alert for the automatic rollback of a canary."""
     canary = event.canary
-    problem = f"is back on version {canary.base}"
+    predicate = f"is back on version {canary.base}"
     cause = f"version {canary.version} was rolled back: {event.reason}"
     return job_alert(
-        AlertKind.FAILED, "canary", event.job, problem, at=seen_us, observed_at=seen_us, cause=cause
+        AlertKind.FAILED,
+        Topic.CANARY,
+        event.job,
+        predicate,
+        at=seen_us,
+        observed_at=seen_us,
+        cause=cause,
     )

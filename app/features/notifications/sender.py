@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from math import ceil
 
-from app.features.notifications.alarm_incidents import is_about
 from app.features.notifications.sending import (
     NotificationContent,
     Undelivered,
@@ -39,7 +38,7 @@ class Sender:
             Undelivered: the channel did not accept it, or no longer exists.
         """
         note = self.note(incident, message)
-        if is_about(incident, AlarmCode.RESOURCES_SUSPENDED):
+        if incident.identity.alarm_code == AlarmCode.RESOURCES_SUSPENDED:
             # even if the channel is suspended, or alerts could stop unnoticed
             self._deliver(message.channel, note)
         else:

@@ -36,6 +36,7 @@ def success_records(
         record = Incident(
             id=incident_id(alert.key, alert.at),
             key=alert.key,
+            recorded_identity=alert.identity,
             kind=alert.kind,
             title=alert.title,
             cause=alert.cause,

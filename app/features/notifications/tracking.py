@@ -7,8 +7,7 @@ from typing import Final
 
 from msgspec import UNSET, structs
 
-from app.features.notifications.alerts import FRESH_US, PAUSE_TOPIC, RECURRENCE_WINDOW_US, Alert
-from app.features.notifications.grouping import is_shared
+from app.features.notifications.alerts import FRESH_US, RECURRENCE_WINDOW_US, Alert
 from engine.core.ids import Instant, JobId
 from engine.model.incident import (
     AffectedJob,
@@ -16,6 +15,7 @@ from engine.model.incident import (
     Incident,
     NotificationReason,
 )
+from engine.model.incident_identity import Topic
 from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Status
 from engine.model.runs.log_text import mask
@@ -136,11 +136,11 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     job, failure = view.job(job_id), incident.affected[job_id]
     if job is None or not (job.enabled or failure.runs_disabled):
         return True
-    if job.namespace != incident.namespace and is_shared(incident) and not incident.job_name:
+    if job.namespace != incident.namespace and incident.is_shared and not incident.job_name:
         return True
     if incident.kind is AlertKind.NOT_DONE:  # its alert also ends on a day without a fire time
         return not ((loss := view.loss(job_id)) and loss.fire_us >= failure.fire_us)
-    if incident.kind is AlertKind.FINDING or incident.key.startswith(PAUSE_TOPIC):
+    if incident.kind is AlertKind.FINDING or incident.identity.topic is Topic.PAUSED:
         return True  # its alert lasts as long as the condition
     if incident.kind is AlertKind.WARNING:
         return False  # see `without_warnings`

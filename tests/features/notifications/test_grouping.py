@@ -1,10 +1,13 @@
 """Tests that an incident is one cause, and that sharing or snoozing it hides no failure."""
 
+from functools import partial
 from string import ascii_lowercase
 
 import pytest
 
+from app.features.notifications.planning import plan
 from engine.state.messages.incidents import AnswerIncident, SnoozeIncident
+from tests.features.notifications import test_planning
 from tests.features.notifications.test_causes import COMMAND, fail
 from tests.features.notifications.test_job_incidents import (
     MINUTE,
@@ -231,3 +234,22 @@ def test_a_cause_that_returns_while_dependents_await_repair_pages_again(chain):
     chain.run("extract")
     assert settle(chain) == []
     assert lose_night(chain) == OPENED
+
+
+def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
+    story = NotifierScenario(*"ab", **COMMAND)
+    story.define("rule", "default", channels=["ops"])
+    with monkeypatch.context() as older:
+        older.setattr(test_planning, "plan", partial(plan, level=6))
+        fail(story, "a", NO_DATABASE)
+        assert settle(story) == OPENED
+        deliver(story)
+    story.log.now += HOUR
+    fail(story, "b", NO_DATABASE)
+    assert settle(story) == UPDATED
+    assert not story.incident.recorded_identity
+    assert story.incident.jobs_total == 2
+
+
+def test_a_new_incident_records_its_identity(story):
+    assert story.incident.recorded_identity.namespace == "default"
