@@ -142,6 +142,7 @@ class Rules:
         self.has_repeatable_jobs: Final = level >= 7
         self.reassigns_runs_by_namespace: Final = level >= 7
         self.records_incident_identities: Final = level >= 7
+        self.records_version_origins: Final = level >= 7
         self.renames_dependencies: Final = level >= 7
         self.repairs_in_turns: Final = level >= 7
         self.restarts_on_request: Final = level >= 7
