@@ -1,6 +1,6 @@
 """Completes kinds, and the names of jobs and resources, in the shell.
 
-Commands declare nothing for it. A parameter is recognized by its placeholder or its help.
+A parameter is completed if its placeholder is `JOB` or `KIND`, or if it is marked with `names_job`.
 """
 
 from __future__ import annotations
@@ -9,10 +9,11 @@ import re
 from contextlib import closing, suppress
 from typing import Any, Final
 
+from app.cli.parameter_marks import has_mark, names_job
 from app.cli.session import store_client_options
 
 TIMEOUT_S: Final = 2
-_NAMED: Final = re.compile(r"\[?(JOB|KIND)\b|.*\b(The|a|this) jobs?\b.*namespace/name")
+_PLACEHOLDER: Final = re.compile(r"\[?(JOB|KIND)\b")
 _PLURALS: Final = {"query": "queries"} | {
     kind: f"{kind}s" for kind in ("job", "workflow", "calendar", "template")
 }
@@ -21,7 +22,7 @@ _PLURALS: Final = {"query": "queries"} | {
 
 def add_completion(command: Any) -> None:
     for parameter in command.params:
-        if _NAMED.match(f"{parameter.metavar} {parameter.help}"):
+        if _PLACEHOLDER.match(parameter.metavar or "") or has_mark(parameter, names_job):
             parameter._custom_shell_complete = _complete
 
 

@@ -15,9 +15,8 @@ from typer.core import TyperGroup
 from typer.main import get_command
 
 from app.cli.home import home_namespace
+from app.cli.parameter_marks import has_mark, names_job, names_resource
 
-QUALIFIED_NAME: Final = "namespace/name"
-"""An argument whose help contains this text also takes its namespace from `-n`."""
 JOB: Final = "JOB"
 """The placeholder of an argument or option that names a job, in the namespace of `-n` if alone."""
 _ID: Final = re.compile(r"(?:job|exe|fin)_[0-9a-f]{20}(?:\..+)?")
@@ -51,8 +50,7 @@ def with_namespace_option(command: Any, group: str) -> Any:
     names = [
         parameter.name
         for parameter in command.params
-        if parameter.metavar == JOB
-        or (parameter.param_type_name == "argument" and QUALIFIED_NAME in (parameter.help or ""))
+        if parameter.metavar == JOB or has_mark(parameter, names_job, names_resource)
     ]
     if not names or isinstance(command, TyperGroup) or {"-n", "--namespace"} & _spellings(command):
         return command

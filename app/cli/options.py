@@ -8,8 +8,11 @@ from typing import Annotated
 import typer
 
 from app.cli.conventions import JOB
+from app.cli.parameter_marks import names_job
 
-JobArgument = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
+JobArgument = Annotated[
+    str, typer.Argument(help="The job, by ID or as namespace/name.", callback=names_job)
+]
 RunArgument = Annotated[str, typer.Argument(help="ID of the run.")]
 JobsInNamespace = Annotated[
     str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")

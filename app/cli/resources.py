@@ -13,6 +13,7 @@ from app.cli.documents import read_files
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import DocumentNamespace, DryRun
 from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.parameter_marks import names_resource
 from app.cli.session import connected, for_each
 
 File = Annotated[
@@ -21,8 +22,13 @@ File = Annotated[
         "--file", "-f", help="YAML or JSON file with the resources. Use - for standard input."
     ),
 ]
-Ref = Annotated[str, typer.Argument(help="The resource, by name or as namespace/name.")]
-Refs = Annotated[list[str], typer.Argument(help="The resources, by name or as namespace/name.")]
+Ref = Annotated[
+    str, typer.Argument(help="The resource, by name or as namespace/name.", callback=names_resource)
+]
+Refs = Annotated[
+    list[str],
+    typer.Argument(help="The resources, by name or as namespace/name.", callback=names_resource),
+]
 _DUPLICATE_FIELDS: Final = ("error", "applied", "applied_at", "resources")
 """Status fields that tables show only under their former names, which every release returns."""
 
@@ -115,7 +121,8 @@ def add_status(
         name: Annotated[
             str,
             typer.Argument(
-                help="The resource, by name or as namespace/name. By default, all are listed."
+                help="The resource, by name or as namespace/name. By default, all are listed.",
+                callback=names_resource,
             ),
         ] = "",
         output: OutputOption = Output.TABLE,

@@ -17,6 +17,7 @@ from app.cli.home import home_namespace
 from app.cli.local_host import local_host
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, show
+from app.cli.parameter_marks import names_resource
 from app.cli.session import WRONG_USAGE, connected, print_notice, print_warning, refuse
 from app.client.schedule_words import EXPRESSION, on_24_hour_clock
 from app.config.environment import timezone_variable
@@ -28,7 +29,9 @@ from engine.core.clock import SystemClock
 
 def add(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Name of the new job, or namespace/name.")],
+    name: Annotated[
+        str, typer.Argument(help="Name of the new job, or namespace/name.", callback=names_resource)
+    ],
     schedule: Annotated[
         str,
         typer.Option(

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from app.cli.output import Output, OutputOption, columns_of, rows, show
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import add_status, commands_of
 from app.cli.session import connected
 from engine.core.english import counted
@@ -33,7 +34,8 @@ JOBS_SHOWN: Final = 3
 Scaler = Annotated[
     str | None,
     typer.Argument(
-        help="Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs."
+        help="Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs.",
+        callback=names_resource,
     ),
 ]
 Namespace = Annotated[

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.output import Output, OutputOption, fields, rows, show
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected, refuse
 from app.sdk.chronos_client.waiting import wait_until
@@ -21,7 +22,12 @@ app = commands_of(
 COLUMNS: Final = ("experiment", "state", "begun_at", "ended_at")
 OUTAGE_S: Final = 3_900.0
 """Seconds for which `--wait` tolerates an unavailable node: longer than any fault lasts."""
-Name = Annotated[str, typer.Argument(help="The chaos experiment, by name or as namespace/name.")]
+Name = Annotated[
+    str,
+    typer.Argument(
+        help="The chaos experiment, by name or as namespace/name.", callback=names_resource
+    ),
+]
 
 
 def _lines(status: Mapping[str, Any]) -> list[str]:
@@ -83,7 +89,8 @@ def stop(
     name: Annotated[
         str,
         typer.Argument(
-            help="The experiment, by name or as namespace/name. By default, all are stopped."
+            help="The experiment, by name or as namespace/name. By default, all are stopped.",
+            callback=names_resource,
         ),
     ] = "",
     output: OutputOption = Output.TABLE,

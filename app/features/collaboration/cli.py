@@ -9,6 +9,7 @@ import typer
 
 from app.cli.listing import Listing, list_command
 from app.cli.output import write
+from app.cli.parameter_marks import names_resource
 from app.cli.session import connected
 
 app = typer.Typer(help="Read and write comments on jobs, runs and anomalies.", no_args_is_help=True)
@@ -18,7 +19,9 @@ _KINDS_BY_ID_PREFIX: Final = {"exe_": "run", "fin_": "finding"}
 About = Annotated[
     str,
     typer.Argument(
-        metavar="THING", help="A job's namespace/name, or the ID of a job, run or anomaly."
+        metavar="THING",
+        help="A job's namespace/name, or the ID of a job, run or anomaly.",
+        callback=names_resource,
     ),
 ]
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from app.cli.output import Output, OutputOption, columns_of, show
+from app.cli.parameter_marks import names_job
 from app.cli.session import connected
 
 if TYPE_CHECKING:
@@ -19,7 +20,10 @@ def accuracy(
     context: typer.Context,
     job: Annotated[
         str | None,
-        typer.Argument(help="The job, by ID or as namespace/name. Defaults to the cluster's load."),
+        typer.Argument(
+            help="The job, by ID or as namespace/name. Defaults to the cluster's load.",
+            callback=names_job,
+        ),
     ] = None,
     days: Annotated[int, typer.Option(min=1, max=28, help="Number of days to compare.")] = 14,
     output: OutputOption = Output.TABLE,

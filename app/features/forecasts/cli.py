@@ -11,6 +11,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.parameter_marks import names_job
 from app.cli.session import connected
 from app.cli.times import TIME
 from engine.core.english import abridged_list
@@ -26,7 +27,10 @@ models = typer.Typer(
 COLUMNS: Final = ("id", "kind", "namespace", "job_name", "version", "verdict", "why")
 NAMED_MAX: Final = 5
 Job = Annotated[
-    str | None, typer.Argument(help="The job, by ID or as namespace/name. Defaults to all jobs.")
+    str | None,
+    typer.Argument(
+        help="The job, by ID or as namespace/name. Defaults to all jobs.", callback=names_job
+    ),
 ]
 
 

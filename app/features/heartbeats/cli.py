@@ -18,6 +18,7 @@ import httpx
 import typer
 
 from app.cli.output import Output, OutputOption, show
+from app.cli.parameter_marks import names_resource
 from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
 from app.client.connection import connection_options
 from app.client.errors import Unreachable
@@ -40,7 +41,12 @@ NOT_FOUND: Final = 127
 
 def watch(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Name of the heartbeat job, or namespace/name.")],
+    name: Annotated[
+        str,
+        typer.Argument(
+            help="Name of the heartbeat job, or namespace/name.", callback=names_resource
+        ),
+    ],
     schedule: Annotated[
         str, typer.Option(help='Schedule on which the external job runs, such as "0 3 * * *".')
     ],
@@ -84,7 +90,10 @@ def watch(
 def execute(
     context: typer.Context,
     address: Annotated[
-        str, typer.Argument(help="The heartbeat job: its ping URL, UUID or namespace/name.")
+        str,
+        typer.Argument(
+            help="The heartbeat job: its ping URL, UUID or namespace/name.", callback=names_resource
+        ),
     ],
     command: Annotated[
         list[str], typer.Argument(help="The command to run and its arguments, after --.")

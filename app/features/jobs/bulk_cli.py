@@ -11,6 +11,7 @@ from app.cli.conventions import is_id, qualified
 from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
+from app.cli.parameter_marks import names_job
 from app.cli.session import WRONG_USAGE, connected, refuse
 from engine.core import limits
 from engine.core.errors import InvalidDocument
@@ -26,7 +27,9 @@ COLUMNS: Final = ("job", "field", "before", "after")
 
 Refs = Annotated[
     list[str] | None,
-    typer.Argument(metavar="[JOB]...", help="The jobs, each by ID or as namespace/name."),
+    typer.Argument(
+        metavar="[JOB]...", help="The jobs, each by ID or as namespace/name.", callback=names_job
+    ),
 ]
 Namespace = Annotated[
     str | None,

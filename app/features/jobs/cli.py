@@ -22,6 +22,7 @@ from app.cli.options import (
     Wait,
 )
 from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.parameter_marks import names_job
 from app.cli.session import REFUSED, connected, for_each, print_notice
 from app.cli.times import TIME
 from app.client.job_targets import host_of
@@ -48,7 +49,9 @@ File = Annotated[
     Path,
     typer.Option("-f", "--file", help="YAML or JSON file with the jobs. Use - for standard input."),
 ]
-Jobs = Annotated[list[str], typer.Argument(help="The jobs, by ID or as namespace/name.")]
+Jobs = Annotated[
+    list[str], typer.Argument(help="The jobs, by ID or as namespace/name.", callback=names_job)
+]
 DryRun = Annotated[
     bool, typer.Option("--dry-run", help="Validate the request without changing anything.")
 ]

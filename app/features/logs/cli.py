@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypeVar
 
 import typer
 
+from app.cli.parameter_marks import names_job
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
 from app.features.logs.workflow_steps import WorkflowSteps
@@ -39,7 +40,8 @@ def logs(
             help=(
                 "ID of the run, or a job as name or namespace/name, for its latest run that was "
                 "not skipped."
-            )
+            ),
+            callback=names_job,
         ),
     ],
     follow: Annotated[

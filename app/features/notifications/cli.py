@@ -10,6 +10,7 @@ import typer
 from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.client.errors import ApiError
@@ -51,7 +52,12 @@ Note = Annotated[str, typer.Option(help="Comment to store with the incident.")]
 def set_channel(
     context: typer.Context,
     ref: Annotated[
-        str, typer.Argument(metavar="CHANNEL", help="The channel, by name or as namespace/name.")
+        str,
+        typer.Argument(
+            metavar="CHANNEL",
+            help="The channel, by name or as namespace/name.",
+            callback=names_resource,
+        ),
     ],
     address: Annotated[
         str,
@@ -108,7 +114,12 @@ def set_channel(
 def test_channel(
     context: typer.Context,
     ref: Annotated[
-        str, typer.Argument(metavar="CHANNEL", help="The channel, by name or as namespace/name.")
+        str,
+        typer.Argument(
+            metavar="CHANNEL",
+            help="The channel, by name or as namespace/name.",
+            callback=names_resource,
+        ),
     ],
 ) -> None:
     """Send a test message to a notification channel now."""

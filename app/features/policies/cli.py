@@ -11,6 +11,7 @@ import typer
 from app.cli.documents import read_documents
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
 from app.client.saving import create_or_replace
@@ -133,7 +134,9 @@ def approve(
     ref: Annotated[
         str,
         typer.Argument(
-            metavar="EXCEPTION", help="The policy exception, by name or as namespace/name."
+            metavar="EXCEPTION",
+            help="The policy exception, by name or as namespace/name.",
+            callback=names_resource,
         ),
     ],
 ) -> None:

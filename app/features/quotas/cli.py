@@ -9,6 +9,7 @@ import typer
 
 from app.cli.listing import Listing, list_command
 from app.cli.output import rows, write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.api import ApiClient
@@ -110,7 +111,11 @@ def set_semaphore(
     context: typer.Context,
     ref: Annotated[
         str,
-        typer.Argument(metavar="SEMAPHORE", help="The semaphore, by name or as namespace/name."),
+        typer.Argument(
+            metavar="SEMAPHORE",
+            help="The semaphore, by name or as namespace/name.",
+            callback=names_resource,
+        ),
     ],
     permits: Annotated[
         int, typer.Option(help="Number of runs that may hold the semaphore at the same time.")

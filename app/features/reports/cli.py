@@ -13,6 +13,7 @@ from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import OutputFile, RunsInNamespace, RunsOfJob
 from app.cli.output import write
+from app.cli.parameter_marks import names_resource
 from app.cli.session import connected, print_notice
 from app.cli.times import TIME_AS_TYPED, as_rfc3339
 from app.features.reports.downloads import generate_report, written_report
@@ -37,7 +38,8 @@ def export(
     report: Annotated[
         str,
         typer.Argument(
-            help="A name from `chronosctl report kinds`, or a saved query as namespace/name."
+            help="A name from `chronosctl report kinds`, or a saved query as namespace/name.",
+            callback=names_resource,
         ),
     ],
     form: Format = "html",

@@ -22,6 +22,7 @@ from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.listing import InNamespace, Limit, ListFormat, Listing
 from app.cli.options import DocumentNamespace, DryRun, Yes
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.parameter_marks import names_job
 from app.cli.session import (
     REFUSED,
     WRONG_USAGE,
@@ -74,8 +75,10 @@ _NAME_HELP: Final = "The job or resource, by name or as namespace/name."
 _FILE_HELP: Final = "A YAML or JSON file, a directory of them, or - for standard input."
 
 Kind = Annotated[str, typer.Argument(metavar="KIND", help=_KIND_HELP)]
-Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP)]
-Refs = Annotated[list[str] | None, typer.Argument(metavar="[NAME]", help=_NAME_HELP)]
+Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP, callback=names_job)]
+Refs = Annotated[
+    list[str] | None, typer.Argument(metavar="[NAME]", help=_NAME_HELP, callback=names_job)
+]
 Files = Annotated[list[Path], typer.Option("--file", "-f", help=_FILE_HELP)]
 Secrets = Annotated[
     Path | None,

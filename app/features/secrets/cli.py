@@ -10,6 +10,7 @@ import typer
 from app.cli.files import prompt_secret, read_text
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.parameter_marks import names_job, names_resource
 from app.cli.resources import delete_all
 from app.cli.session import connected
 from app.client.saving import set_resource
@@ -23,7 +24,10 @@ COLUMNS: Final = (
     *("namespace", "name", "description", "hosts", "updated_at", "updated_by", "used_by"),
 )
 Ref = Annotated[
-    str, typer.Argument(metavar="SECRET", help="The secret, by name or as namespace/name.")
+    str,
+    typer.Argument(
+        metavar="SECRET", help="The secret, by name or as namespace/name.", callback=names_resource
+    ),
 ]
 
 
@@ -91,6 +95,7 @@ def move(
         typer.Argument(
             metavar="[JOB]...",
             help="The jobs whose secrets to move, by ID or as namespace/name. Defaults to all.",
+            callback=names_job,
         ),
     ] = None,
     dry_run: Annotated[
@@ -112,7 +117,11 @@ def delete(
     context: typer.Context,
     names: Annotated[
         list[str],
-        typer.Argument(metavar="SECRET...", help="The secrets, by name or as namespace/name."),
+        typer.Argument(
+            metavar="SECRET...",
+            help="The secrets, by name or as namespace/name.",
+            callback=names_resource,
+        ),
     ],
 ) -> None:
     """Delete secrets that no job uses."""

@@ -13,6 +13,7 @@ from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import delete_all
 from app.cli.session import NOT_REACHABLE, connected, print_notice, refuse
 from app.client.api import ApiClient
@@ -39,7 +40,9 @@ COLUMNS: Final = ("name", "version", "title", "owner", "description")
 T = TypeVar("T")
 INTERRUPTED: Final = 130
 
-Name = Annotated[str, typer.Argument(help="The saved query, as name or namespace/name.")]
+Name = Annotated[
+    str, typer.Argument(help="The saved query, as name or namespace/name.", callback=names_resource)
+]
 Param = Annotated[
     list[str] | None,
     typer.Option(
@@ -193,7 +196,11 @@ def delete(
     context: typer.Context,
     names: Annotated[
         list[str],
-        typer.Argument(metavar="NAME...", help="The saved queries, by name or as namespace/name."),
+        typer.Argument(
+            metavar="NAME...",
+            help="The saved queries, by name or as namespace/name.",
+            callback=names_resource,
+        ),
     ],
 ) -> None:
     """Delete saved queries."""

@@ -7,6 +7,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -18,7 +19,10 @@ app = commands_of(
     "Manage subscriptions, which deliver events to other programs.",
 )
 COLUMNS: Final = ("at", "id", "type", "attempts", "status_code", "error")
-Name = Annotated[str, typer.Argument(help="The subscription, by name or as namespace/name.")]
+Name = Annotated[
+    str,
+    typer.Argument(help="The subscription, by name or as namespace/name.", callback=names_resource),
+]
 
 
 @app.command()

@@ -8,6 +8,7 @@ import typer
 
 from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.client.saving import set_resource
@@ -21,7 +22,11 @@ app = commands_of(
 
 Ref = Annotated[
     str,
-    typer.Argument(metavar="CONNECTION", help="The connection, by name or as namespace/name."),
+    typer.Argument(
+        metavar="CONNECTION",
+        help="The connection, by name or as namespace/name.",
+        callback=names_resource,
+    ),
 ]
 
 

@@ -10,6 +10,7 @@ import typer
 from app.cli.files import text_or_file
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.features.overview.events_cli import events as cluster_events
@@ -93,7 +94,10 @@ def _value(text: str) -> Any:
 @list_command(limit=20, name="id")
 def list_events(
     listing: Listing,
-    trigger: Annotated[str, typer.Argument(help="The trigger, by name or as namespace/name.")],
+    trigger: Annotated[
+        str,
+        typer.Argument(help="The trigger, by name or as namespace/name.", callback=names_resource),
+    ],
 ) -> None:
     """List the latest events that a trigger accepted or ignored, newest first."""
     listing.show(

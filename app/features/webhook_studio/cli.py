@@ -18,6 +18,7 @@ import typer
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.parameter_marks import names_resource
 from app.cli.resources import commands_of
 from app.cli.session import connected, print_notice
 from app.client.api import ApiClient
@@ -44,7 +45,10 @@ WAIT: Final = "20s"
 RETRY_DELAY_S: Final = 1.0
 T = TypeVar("T")
 HOP_HEADERS: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
-Bin = Annotated[str, typer.Argument(help="The request bin, by name or as namespace/name.")]
+Bin = Annotated[
+    str,
+    typer.Argument(help="The request bin, by name or as namespace/name.", callback=names_resource),
+]
 Capture = Annotated[str, typer.Argument(help="ID of the captured request. Defaults to the newest.")]
 Header = Annotated[
     list[str] | None,
@@ -60,7 +64,12 @@ Secret = Annotated[
 @app.command()
 def new(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Name of the new request bin, or namespace/name.")],
+    name: Annotated[
+        str,
+        typer.Argument(
+            help="Name of the new request bin, or namespace/name.", callback=names_resource
+        ),
+    ],
     status: Annotated[
         int,
         typer.Option(min=200, max=599, help="HTTP status with which the request bin responds."),

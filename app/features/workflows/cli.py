@@ -13,6 +13,7 @@ from app.cli.documents import read_documents
 from app.cli.listing import Listing, list_command, pages_by_offset
 from app.cli.options import Wait
 from app.cli.output import Output, OutputOption, rows, show
+from app.cli.parameter_marks import names_resource
 from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -37,7 +38,12 @@ STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_
 WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
 
 Ref = Annotated[
-    str, typer.Argument(metavar="WORKFLOW", help="The workflow, by name, namespace/name or ID.")
+    str,
+    typer.Argument(
+        metavar="WORKFLOW",
+        help="The workflow, by name, namespace/name or ID.",
+        callback=names_resource,
+    ),
 ]
 Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
 Step = Annotated[str, typer.Argument(metavar="STEP", help="ID of the step.")]
@@ -76,6 +82,7 @@ def plan(
         typer.Argument(
             metavar="[WORKFLOW]",
             help="The workflow, by name, namespace/name or ID. Alternatively, give a file with -f.",
+            callback=names_resource,
         ),
     ] = "",
     file: Annotated[
