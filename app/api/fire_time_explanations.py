@@ -84,6 +84,7 @@ class FireTimeExplanation:
         before_us, after_us: the neighboring fire times, according to the schedule at that time.
         outcome: the outcome of the fire time, with its repeats; None if it has none.
         day: the date of the work, if the job has `covers` and the time is a fire time.
+        reason: why the run waits or does not run, if there is a code for that.
     """
 
     at_us: Instant
@@ -95,6 +96,7 @@ class FireTimeExplanation:
     after_us: Instant | None = None
     outcome: Outcome | None = None
     day: date | None = None
+    reason: Reason | None = None
 
 
 @dataclass(slots=True)
@@ -112,13 +114,18 @@ class _Evidence:
     schedule: Schedule | None = None
 
     def explanation(
-        self, verdict: Verdict, words: str, execution_id: ExecutionId = ""
+        self,
+        verdict: Verdict,
+        words: str,
+        execution_id: ExecutionId = "",
+        reason: Reason | None = None,
     ) -> FireTimeExplanation:
         schedule = self.schedule
         return FireTimeExplanation(
             at_us=self.at_us,
             verdict=verdict,
             summary=words,
+            reason=reason,
             execution_id=execution_id,
             facts=tuple(sorted(self.facts, key=lambda fact: fact.at_us)),
             before_us=schedule.last_before(self.at_us) if schedule else None,
@@ -229,7 +236,8 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
             message += f" (one of {decision.fires:,} fire times, {span})"
         is_superseded = decision.reason_code == Reason.SUPERSEDED
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
-        return case.explanation(verdict, message, decision.id)
+        reason = next((known for known in Reason if known == decision.reason_code), None)
+        return case.explanation(verdict, message, decision.id, reason)
     late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)
     attempts = counted(decision.attempts, "attempt")
     why_ended = with_cause(decision.reason or decision.error, decision.cause_line)
@@ -260,7 +268,7 @@ def _explain_unfinished(case: _Evidence, *, waits_for_slot: bool) -> FireTimeExp
         return None
     case.facts += _permit_holders(case.view, execution)
     summary = _describe_unfinished(execution, waits_for_slot=waits_for_slot)
-    return case.explanation(Verdict.OPEN, summary, execution.id)
+    return case.explanation(Verdict.OPEN, summary, execution.id, execution.wait_reason)
 
 
 def _permit_holders(view: View, execution: Execution) -> Iterator[Fact]:
@@ -373,15 +381,15 @@ def _explain_future(case: _Evidence) -> FireTimeExplanation | None:
         return case.explanation(Verdict.SKIPPED, f"Will not run in this cluster: {elsewhere}")
     hold = case.view.held_at(job, case.at_us)
     if hold is not None:
-        is_denied = isinstance(hold, Denial)
-        if not is_denied:
-            case.facts.append(Fact(hold.from_us, describe_pause(hold)))
-        verdict = Verdict.SKIPPED if is_denied else Verdict.PAUSED
-        return case.explanation(verdict, f"Will not run: {describe_hold(hold)}")
+        message = f"Will not run: {describe_hold(hold)}"
+        if isinstance(hold, Denial):
+            return case.explanation(Verdict.SKIPPED, message, reason=hold.code)
+        case.facts.append(Fact(hold.from_us, describe_pause(hold)))
+        return case.explanation(Verdict.PAUSED, message, reason=Reason.PAUSE)
     from app.node.runnable_fires import unmet_dependencies_at  # not loaded at startup
 
     if unmet := unmet_dependencies_at(case.view, job, case.at_us):
-        return case.explanation(Verdict.SKIPPED, f"Will not run: {unmet}")
+        return case.explanation(Verdict.SKIPPED, f"Will not run: {unmet}", reason=Reason.DEPENDENCY)
     names = ", ".join(job.spec.depends_on)
     condition = f" if its dependencies ({names}) are met" if names else ""
     start = job.planned_start(case.at_us)

@@ -118,6 +118,7 @@ def why_document(explanation: FireTimeExplanation) -> Document:
     return {
         "at": rfc3339(explanation.at_us),
         **({"date": str(explanation.day)} if explanation.day else {}),
+        **({"reason_code": explanation.reason.public_code} if explanation.reason else {}),
         "verdict": explanation.verdict.value,
         "outcome": explanation.outcome,
         "words": explanation.summary,

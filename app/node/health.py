@@ -21,7 +21,6 @@ from engine.core.system.files import flush_data, flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
 from engine.raft.cluster_time import agree
-from engine.raft.pysync.disk import NO_DESCRIPTOR
 from engine.raft.pysync.node import RaftNode
 from engine.raft.pysync.status import RaftStatus
 from engine.scheduler.time_correction import BEHIND_US
@@ -63,7 +62,7 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     if raft.disk_failed:
         reason = f"{node_id} cannot write to its disk: {raft.error}"
         cure = "free up space or repair the disk"
-        if NO_DESCRIPTOR in raft.error:
+        if raft.lacks_descriptors:
             cure = "raise the node's open file limit, or stop whatever holds the files open"
         hint = f"{cure}; the node restarts by itself once writes succeed again"
         return HealthProblem("STORE_ERROR", reason, hint, AlarmCode.DISK_FAILED)

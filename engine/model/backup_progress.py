@@ -44,3 +44,5 @@ class BackupProgress(Record, frozen=True, kw_only=True):
     asked_us: Instant = 0
     location: UsedLocation | UnsetType = UNSET
     """Recorded from log level 6 on."""
+    is_location_wrong: bool | UnsetType = UNSET
+    """Set if `fault` says that the location is another cluster's, or lacks the backup's files."""

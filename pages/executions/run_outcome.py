@@ -57,7 +57,7 @@ def run_outcome(console: Console, shown: ShownRun, work: types.Work | None) -> N
             show_cause(_failed_step_run(console, shown) or execution)
         with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(_status_line(console, execution), width="content")
-            link_reason(console, execution["reason"] or "")
+            link_reason(console, execution.get("reason_code", ""), execution["job_id"])
             if code := execution.get("code"):
                 version = str(execution.get("job_version", ""))
                 view = {"job_tab": "Code", "code_version": version}

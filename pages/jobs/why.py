@@ -45,7 +45,7 @@ def why(console: Console, job: types.Job) -> None:
     st.markdown(plain(localize_timestamps(explanation["words"], zone)))
     if explanation["execution_id"] and explanation["verdict"] in ("ran", "open"):
         console.link("Open run", "execution", id=explanation["execution_id"])
-    link_reason(console, explanation["words"])
+    link_reason(console, explanation.get("reason_code", ""), job["id"])
     for fact in explanation["facts"]:
         st.caption(f"{clock(fact['at'], zone)} · {plain(localize_timestamps(fact['words'], zone))}")
     with st.container(horizontal=True):

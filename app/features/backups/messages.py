@@ -11,6 +11,8 @@ from app.features.backups.ownership import Claimant
 
 DAMAGED = "damaged"
 """The field of a `Problem` that is in a chain's files, rather than in the access to them."""
+LOCATION = "location"
+"""The field of a `Problem` with a location that is another cluster's, or lacks the backup."""
 
 
 class StorageLocation(msgspec.Struct, frozen=True, kw_only=True):

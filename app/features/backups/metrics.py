@@ -8,7 +8,6 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.features.backups.ownership import FOREIGN, MISSING
 from app.node.context import NodeContext
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import MINUTE_US, SECOND_US
@@ -54,6 +53,8 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[Alar
         if not backup.body.get("enabled", True):
             continue
         if error := backup_error(view, backup, now_us, uptime_s):
+            # Every user reads alarms, and other errors may quote the storage's response.
+            is_location_wrong = view.backup_progress(backup.name).is_location_wrong
             advice = (
                 "see chronosctl cluster backup status for the error and the last successful backup"
             )
@@ -61,7 +62,7 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[Alar
                 Alarm(
                     AlarmCode.BACKUP_FAILING,
                     f"backup {backup.name} is failing: recent changes cannot be restored; "
-                    f"{error if FOREIGN in error or MISSING in error else advice}",
+                    f"{error if is_location_wrong else advice}",
                     backup.name,
                 )
             )

@@ -18,8 +18,6 @@ from engine.model.resource import BACKUP, Resource
 from engine.raft.membership import Membership
 
 OWNER_FILE: Final = "owner.json"
-FOREIGN: Final = "belongs to another cluster"
-MISSING: Final = "is missing or has lost this backup's files"
 _CLUSTER_DATA: Final = re.compile(r"(\d{8}T\d{6}Z|days)/")
 """Matches the files of backup chains and the manifests of cold storage."""
 
@@ -86,7 +84,7 @@ class Claimant(msgspec.Struct, frozen=True):
         if owner.cluster_id or self.is_inherited or self._has_foreign_data(list_files()):
             name = " on ".join(filter(None, (owner.cluster_id or "ID unknown", owner.host)))
             raise ForeignLocation(
-                f"{path} {FOREIGN} ({name}); choose another place, or if this "
+                f"{path} belongs to another cluster ({name}); choose another place, or if this "
                 f"cluster replaces that one, run: chronosctl cluster {self.command}"
             )
 

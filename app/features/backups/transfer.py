@@ -12,8 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from app.features.backups.messages import DAMAGED, BackupFile, TransferTask, VerifyTask
-from app.features.backups.ownership import MISSING, OWNER_FILE, ForeignLocation
+from app.features.backups.messages import DAMAGED, LOCATION, BackupFile, TransferTask, VerifyTask
+from app.features.backups.ownership import OWNER_FILE, ForeignLocation
 from app.features.backups.pieces import NotInBackup, RestorePlan, chains_of
 from app.features.backups.reading import entries, load, load_rows
 from app.features.backups.storage import Storage, StorageAccessError
@@ -34,10 +34,11 @@ def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
     with _storage_errors():
         storage = Storage(errand.place, folder, errand.claimant)
         if not _is_present(storage, errand):
-            raise StorageAccessError(
-                f"{errand.place.path} {MISSING}; mount it again, or to start anew there, run: "
-                f"chronosctl cluster {errand.claimant.command}"
+            reason = (
+                f"{errand.place.path} is missing or has lost this backup's files; mount it again, "
+                f"or to start anew there, run: chronosctl cluster {errand.claimant.command}"
             )
+            raise InvalidDocument([Problem(LOCATION, reason)])
         for name in errand.send:
             storage.put(folder / name, f"{errand.chain}/{name}")
             (folder / name).unlink()
@@ -90,7 +91,9 @@ def _storage_errors() -> Iterator[None]:
     """Convert storage and corruption errors into messages instead of crashing the process."""
     try:
         yield
-    except (StorageAccessError, ForeignLocation) as error:
+    except ForeignLocation as error:
+        raise InvalidDocument([Problem(LOCATION, str(error))]) from error
+    except StorageAccessError as error:
         raise InvalidDocument([Problem("", str(error))]) from error
     except (CorruptData, NotInBackup) as error:
         raise InvalidDocument([Problem(DAMAGED, str(error))]) from error

@@ -20,6 +20,7 @@ from msgspec import UNSET, structs
 from app.features.backups.locations import LocationResolver
 from app.features.backups.messages import (
     DAMAGED,
+    LOCATION,
     BackupFile,
     StorageLocation,
     TransferTask,
@@ -244,10 +245,23 @@ class BackupWriter:
                 reason = describe_error(error)
             self._failed_at[backup.name] = now
             self._backup_versions.pop(backup.name, None)
-            archived = structs.replace(self._store.view.backup_progress(backup.name), fault=reason)
+            archived = self._with_error(backup, error, reason)
         if not await self._record(backup, archived):
             self._failed_at[backup.name] = now
             self._backup_versions.pop(backup.name, None)
+
+    def _with_error(self, backup: Resource, error: Exception, reason: str) -> BackupProgress:
+        """Return a backup's recorded progress with the error that has stopped it."""
+        view = self._store.view
+        progress = structs.replace(
+            view.backup_progress(backup.name), fault=reason, is_location_wrong=UNSET
+        )
+        if not (isinstance(error, InvalidDocument) and error.problems[0].field == LOCATION):
+            return progress
+        is_recorded = rules_at(view.level()).checks_backup_locations
+        return structs.replace(
+            progress, fault=error.problems[0].reason, is_location_wrong=is_recorded or UNSET
+        )
 
     async def _record(self, backup: Resource, archived: BackupProgress) -> bool:
         """Record a backup's progress in the Raft log, and return whether that succeeded."""
@@ -294,7 +308,7 @@ class BackupWriter:
                 written = await self._prune(carrier, spec, written)
         is_recorded = rules_at(self._store.view.level()).records_backup_locations
         used = with_earlier_writers(found, archived) if is_recorded else UNSET
-        return structs.replace(written, location=used, fault="")
+        return structs.replace(written, location=used, fault="", is_location_wrong=UNSET)
 
     async def _write_increment(
         self, carrier: BackupUploader, recorded: BackupProgress

@@ -213,9 +213,11 @@ class JobDocument(ResponseModel):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[Annotated[str, Field(default="")]]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[Annotated[dict[str, str | dict[str, str]], Field(default={})]]
+    metrics: NotRequired[Annotated[dict[str, str | dict[str, str | float]], Field(default={})]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number."""
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An object
+    can also have `expression`, and can say what is good with `at_least`, `at_most` or `better`
+    (`higher`, `lower` or `neither`)."""
     as_cron: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy` while
     its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.
@@ -473,6 +475,8 @@ class Why(ResponseModel):
     at: str
     date: NotRequired[str]
     """The date of the work, if the job has `covers` and `at` is one of its fire times."""
+    reason_code: NotRequired[str]
+    """Why the run waits or does not run, as a fixed word such as `policy`, if there is one."""
     verdict: Literal[
         "ran",
         "open",

@@ -12,7 +12,7 @@ from engine.core.system.files import flush_data, flush_file
 from engine.raft.pysync.library import DiskFault, now
 
 DESCRIPTOR_LIMIT_ERRNOS = (errno.EMFILE, errno.ENFILE)
-NO_DESCRIPTOR = "this node has reached its limit of open files and connections"
+_NO_DESCRIPTOR = "this node has reached its limit of open files and connections"
 
 SLOW_FLUSHES_MIN = 3
 """The number of consecutive slow flushes after which the disk counts as slow."""
@@ -48,10 +48,11 @@ def writing(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        reason = (
-            NO_DESCRIPTOR if error.errno in DESCRIPTOR_LIMIT_ERRNOS else error.strerror or error
-        )
-        raise DiskFault(f"{path}: {reason}") from error
+        lacks_descriptors = error.errno in DESCRIPTOR_LIMIT_ERRNOS
+        reason = _NO_DESCRIPTOR if lacks_descriptors else error.strerror or error
+        fault = DiskFault(f"{path}: {reason}")
+        fault.lacks_descriptors = lacks_descriptors
+        raise fault from error
 
 
 class FlushTimer:

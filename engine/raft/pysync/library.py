@@ -49,6 +49,9 @@ class Damaged(Fatal):
 class DiskFault(Fatal):
     """A disk write failed. Nothing more is written, as the kernel may have dropped the data."""
 
+    lacks_descriptors = False
+    """Whether the cause was the limit of open files, and not the disk."""
+
 
 def now() -> float:
     """Return PySyncObj's monotonic clock in seconds; simulations can replace that clock."""

@@ -70,6 +70,7 @@ class RaftNode:
         error: why the node stopped itself; empty if it has not.
         disk_failed: whether a disk error stopped the node, so that it can restart once the disk
             recovers.
+        lacks_descriptors: whether that error was the limit of open files.
         links: the faults that chaos experiments inject into the links to peers.
         is_ready: returns whether the node has the data that is not in the log. A learner becomes a
             voter only then. Called in the tick thread.
@@ -93,7 +94,7 @@ class RaftNode:
         self.links: Links = ExpiringValue(cluster_time.monotonic_us)
         self.quarantined_files: list[str] = []
         self.error = ""
-        self.disk_failed = False
+        self.disk_failed = self.lacks_descriptors = False
         self._on_role, self._on_fatal = on_role, on_fatal
         self._on_membership = on_membership
         self.is_ready: Callable[[], bool] = lambda: True
@@ -354,6 +355,7 @@ class RaftNode:
                 self._expire()
                 self._status, self._ticked = observe(self._replica), now()
         except Fatal as error:
+            self.lacks_descriptors = isinstance(error, DiskFault) and error.lacks_descriptors
             self.disk_failed = isinstance(error, DiskFault)
             self.error = f"{type(error).__name__}: {error}"
             log.critical("raft is stopping: %s", self.error)
