@@ -38,6 +38,7 @@ from engine.model.jobs.explicit_fields import (
 )
 from engine.model.jobs.job import TEMPLATE_TAG, Job, JobSpec, SecretHolder, unsaved_job
 from engine.model.jobs.job_references import creation_order
+from engine.model.jobs.origin import VersionOrigin
 from engine.model.jobs.short_form import lacks_own_schedule
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
@@ -190,6 +191,7 @@ class Jobs:
         is_move: bool = False,
         is_restored: bool = False,
         entered: Mapping[str, str] | None = None,
+        origin: VersionOrigin | None = None,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
@@ -200,7 +202,8 @@ class Jobs:
         the job's data from other regions. With `is_move`, a schedule that only moves fire times
         neither repeats nor skips the run of the current period. With `is_restored`, the document is
         a stored version, so a report without a namespace covers all. `entered` has the template
-        values that the user wrote, if the document was filled in with stored secrets.
+        values that the user wrote, if the document was filled in with stored secrets. A feature
+        that looks up its versions later gives an `origin` instead of a `comment`.
 
         Raises:
             InvalidDocument: the document is invalid.
@@ -236,6 +239,10 @@ class Jobs:
             if before is None:
                 await asyncio.to_thread(self._check, [(spec, enabled)])
 
+        if origin:
+            comment = origin.comment
+        elif comment:  # a stored origin keeps the user's text from being read as a former one
+            origin = VersionOrigin()
         review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
         holders = None
         if job.secret_holders or self._records_holders(job.spec) or self._records_holders(spec):
@@ -261,6 +268,7 @@ class Jobs:
                 self._edits.edit(present, spec, enabled, f"version {version} by {actor}"),
                 if_version=_expected_version(present, spec, actor, if_version),
                 comment=comment,
+                origin=origin if self._level.rules.records_version_origins else None,
                 canary=canary,
                 generation=shared.generation if shared else 0,
                 ping_key=self._ping_key(spec, present.spec, shared),

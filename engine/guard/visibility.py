@@ -71,6 +71,7 @@ _ROWS: Final = {
     "findings": "{runs}",
     "replay_changes": "execution_id IN (SELECT id FROM executions WHERE {runs})",
     "job_versions": "{jobs}",
+    "version_origins": "{jobs}",
     "jobs": "{jobs}",
     "audit": "{audit}",
     "resource_versions": "({resources})",

@@ -29,7 +29,7 @@ from app.features.advice.documents import (
     recovery_documents,
     slot_document,
 )
-from app.features.advice.outcomes import applied, last_trial, version_comment
+from app.features.advice.outcomes import applied, last_trial, predicted_saving
 from app.features.advice.ranking import (
     RELEASED_PARTS,
     JobAdvice,
@@ -53,9 +53,9 @@ from app.node.services import Services
 from app.writes.followers import allows_trial
 from engine.core.clock import DAY_US, rfc3339
 from engine.history.queries.job_patterns import hourly_starts
-from engine.model.jobs.canary import ADVICE_PREFIX
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import hours_of
 
@@ -162,7 +162,11 @@ async def apply_recommendations(
         actor=actor_of(request),
         request_id=key,
         if_version=job.version if if_version is None else if_version,
-        comment=version_comment(ADVICE_PREFIX, texts, rows),
+        origin=VersionOrigin(
+            kind=OriginKind.RECOMMENDATION,
+            note="; ".join(filter(None, texts)),
+            saving=predicted_saving(rows),
+        ),
         is_move=True,
     )
     return answer(_applied_advice(services, changed, changed.version))

@@ -16,7 +16,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.advice.plan_moves import PLAN, batch_versions, check_undo
+from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, check_undo
 from app.features.advice.schemas import (
     BalanceDone,
     BalanceMove,
@@ -27,7 +27,6 @@ from app.features.advice.schemas import (
 )
 from app.features.executions.queries import catch_up
 from app.features.jobs.rescheduling import (
-    COMMENT_PREFIX,
     BatchResult,
     StartChange,
     apply_moves,
@@ -40,11 +39,10 @@ from app.node.services import Services
 from app.writes.job_refs import lookup_job
 from engine.core.clock import DAY_US, MINUTE_US, rfc3339
 from engine.core.durations import format_duration
-from engine.history.queries.job_patterns import (
-    usual_durations,
-    versions_with_comment,
-)
+from engine.history.queries.job_patterns import usual_durations
+from engine.history.queries.version_origins import versions_by_origin
 from engine.model.jobs.job import Document, Job, WindowStart
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.state.view import View
 
 router = ApiRouter(
@@ -74,7 +72,7 @@ async def read_balance(
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     peak = int(plan.before.argmax()) if plan.peak_before else 0
     day = peak // _DAY * _DAY
-    noted = await run_in_threadpool(versions_with_comment, services.history, COMMENT_PREFIX)
+    noted = await run_in_threadpool(versions_by_origin, services.history, *MOVE_KINDS)
     return fetched(
         request,
         {
@@ -132,7 +130,11 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
             versions.get(move.job.id, move.job.version),
             move.timing.text,
             format_duration(move.window_us),
-            f"starts {move.minutes} min later, within its window",
+            VersionOrigin(
+                kind=OriginKind.BALANCE,
+                batch=batch_name(key),
+                note=f"starts {move.minutes} min later, within its window",
+            ),
         )
         for move in moves
     ]
@@ -172,7 +174,7 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         )
     if not (noted := await batch_versions(services, batch)):
         raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
-    if batch.startswith(PLAN):
+    if noted[0].origin.kind is OriginKind.PLAN:
         await run_in_threadpool(check_undo, services, noted)
     done = await undo_moves(
         services.gate,

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
-from datetime import datetime
 from itertools import islice
 from typing import Final
 
@@ -20,52 +18,39 @@ from app.features.advice.schemas import (
     RecommendationGain,
 )
 from app.node.services import Services
-from engine.core.clock import DAY_US, SECOND_US, from_datetime, rfc3339
+from engine.core.clock import DAY_US, SECOND_US, rfc3339
 from engine.core.ids import Instant
-from engine.history.queries.job_patterns import CommentedVersion, versions_with_comment
-from engine.model.jobs.canary import ADVICE_PREFIX, KEPT_PREFIX
+from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.origin import MONTH_S, OriginKind, PredictedSaving
 from engine.timing.local_days import wall_at
 from engine.timing.moves import find_move
 from engine.timing.shift import times_of_day
 from engine.timing.zones import find_zone
 
-TRIAL_PREFIX: Final = "trial: "
 APPLIED_MAX: Final = 25
 MIN_RUNS: Final = 3
 """The runs on each side of a change from which its gain is measured."""
-MONTH_S: Final = 30 * DAY_S
 BASELINE_US: Final = 90 * DAY_US
-_PREDICTION: Final = " (predicted saving in {}: {} failed runs, {} ms, {} retries)"
-_PREDICTED: Final = re.compile(
-    re.escape(_PREDICTION).replace(r"\{\}", r"(?:30 days|(\d+) s)", 1).replace(r"\{\}", r"(-?\d+)")
-    + "$"
-)
 
 
-def version_comment(
-    prefix: str, reasons: Sequence[str], rows: Sequence[RankedRecommendation]
-) -> str:
-    """Return the comment of a job version, which ends with the gain that is predicted for it."""
-    total = map(sum, zip(*(Gain(**row["gain"]) for row in rows), strict=True))
-    period_s = min((row["gain_period_s"] for row in rows), default=0)
-    period = "30 days" if period_s == MONTH_S else f"{period_s} s"
-    return (
-        prefix
-        + "; ".join(filter(None, reasons))
-        + (_PREDICTION.format(period, *Gain(*total).scaled(period_s / MONTH_S)) if rows else "")
-    )
+def predicted_saving(rows: Sequence[RankedRecommendation]) -> PredictedSaving:
+    """Return what some recommendations should save together, in the shortest of their periods."""
+    total = Gain(*map(sum, zip(*(Gain(**row["gain"]) for row in rows), strict=True)))
+    period_s = min(row["gain_period_s"] for row in rows)
+    return PredictedSaving(period_s=period_s, **total.scaled(period_s / MONTH_S)._asdict())
 
 
 def applied(
     services: Services, namespace: str | None = None, job_id: str | None = None
 ) -> list[AppliedRecommendation]:
     """Return the latest applied recommendations that are still their job's newest version."""
+    kinds = OriginKind.RECOMMENDATION, OriginKind.KEPT_TRIAL
+    jobs = None if job_id is None else [job_id]
     current = (
         _outcome(services, job, version)
-        for version in versions_with_comment(services.history, ADVICE_PREFIX)
-        if job_id in (None, version.job_id)
-        and (job := services.view.job(version.job_id)) is not None
+        for version in versions_by_origin(services.history, *kinds, jobs=jobs)
+        if (job := services.view.job(version.job_id)) is not None
         and job.version == version.version
         and namespace in (None, job.namespace)
     )
@@ -74,43 +59,43 @@ def applied(
 
 def last_trial(services: Services, job: Job, within: int | None = None) -> str:
     """Return how a job's latest trial ended, or "" if none has `within` its newest versions."""
-    ending = ""
-    for version in services.queries.versions(job.id)[:within]:
-        if version["comment"].startswith(TRIAL_PREFIX):
-            return ending.removeprefix(ADVICE_PREFIX)
-        ending = version["comment"]
-    return ""
+    kinds = OriginKind.TRIAL, OriginKind.KEPT_TRIAL
+    versions = versions_by_origin(services.history, *kinds, jobs=[job.id])
+    trial = next((each for each in versions if each.origin.kind is OriginKind.TRIAL), None)
+    if trial is None or (within and trial.version <= job.version - within):
+        return ""
+    if versions[0].origin.kind is OriginKind.KEPT_TRIAL:
+        return versions[0].origin.note
+    ending = services.queries.version(job.id, trial.version + 1)
+    return str(ending["comment"]) if ending else ""
 
 
-def _outcome(services: Services, job: Job, version: CommentedVersion) -> AppliedRecommendation:
-    versions = services.queries.versions(job.id)  # the newest first
-    began = TRIAL_PREFIX if version.comment.startswith(KEPT_PREFIX) else ADVICE_PREFIX
-    index = next((at for at, each in enumerate(versions) if each["comment"].startswith(began)), 0)
-    first, previous = versions[index], versions[min(index + 1, len(versions) - 1)]
-    prediction = _PREDICTED.search(first["comment"])
-    reasons = dict.fromkeys([first["comment"].removeprefix(began), version.comment])
-    texts = (_PREDICTED.sub("", text).removeprefix(ADVICE_PREFIX) for text in reasons)
-    since_us = from_datetime(datetime.fromisoformat(first["created_at"]))
-    period_s = int((prediction and prediction[1]) or MONTH_S)
-    gain, runs = _measure(services, job, previous["config"], since_us)
+def _outcome(services: Services, job: Job, version: RecordedVersion) -> AppliedRecommendation:
+    first = version
+    if version.origin.kind is OriginKind.KEPT_TRIAL:  # the change began with its trial
+        trials = versions_by_origin(services.history, OriginKind.TRIAL, jobs=[job.id], most=1)
+        first = next(iter(trials), version)
+    previous = services.queries.version(job.id, first.version - 1)
+    gain, runs = _measure(services, job, previous["config"], first.at_us) if previous else (None, 0)
+    saving = first.origin.saving
     return {
         "job_id": job.id,
         "job_name": job.name,
         "namespace": job.namespace,
         "version": version.version,
-        "previous_version": previous["version"],
+        "previous_version": first.version - 1,
         "at": rfc3339(version.at_us),
-        "by": first["created_by"],
-        "reason": "; ".join(dict.fromkeys(texts)),
-        "predicted_gain": _document(
-            Gain(*map(int, prediction.groups()[1:])).scaled(MONTH_S / period_s)
-        )
-        if prediction
-        else None,
+        "by": first.by,
+        "reason": "; ".join(dict.fromkeys([first.origin.note, version.origin.note])),
+        "predicted_gain": _document(_monthly_gain(saving)) if saving else None,
         "measured_gain": _document(gain) if gain else None,
         "measured_runs": runs,
-        "gain_period_s": period_s,
+        "gain_period_s": saving.period_s if saving else MONTH_S,
     }
+
+
+def _monthly_gain(saving: PredictedSaving) -> Gain:
+    return Gain(saving.failures, saving.time_ms, saving.retries).scaled(MONTH_S / saving.period_s)
 
 
 def _measure(

@@ -21,7 +21,7 @@ from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
 from app.features.advice.job_load import demand_of, machine_of, with_steps
-from app.features.advice.plan_moves import apply_plan, batch_versions, prediction_of, unedited
+from app.features.advice.plan_moves import apply_plan, batch_versions, unedited
 from app.features.advice.plan_schemas import (
     Measure,
     NightMove,
@@ -41,7 +41,8 @@ from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
 from engine.guard.namespace_set import EVERYWHERE
-from engine.history.queries.job_patterns import CommentedVersion, recent_spans
+from engine.history.queries.job_patterns import recent_spans
+from engine.history.queries.version_origins import RecordedVersion
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.rule import span_of
@@ -204,14 +205,13 @@ def _explain(night: Night, plan: NightPlan) -> str:
     return f"Other start times would gain too little{order}."
 
 
-def _outcome(services: Services, versions: list[CommentedVersion]) -> NightOutcome:
+def _outcome(services: Services, versions: list[RecordedVersion]) -> NightOutcome:
     outcome, moved = NightOutcome(measure="jobs", predicted={}, measured={}), []
     for version in versions:
         moved.append(find_job(services, version.job_id))
-        if prediction := prediction_of(version):
-            outcome["measure"], outcome["predicted"][machine_of(services.view, moved[-1])] = (
-                prediction
-            )
+        if peak := version.origin.peak:
+            outcome["measure"] = peak.measure
+            outcome["predicted"][machine_of(services.view, moved[-1])] = peak.value
     week, at_us = PlannedWeek(services, moved, NightRequest()), versions[0].at_us
     # A move takes effect only after the run whose new time has already passed.
     switches = (span.until_us for job in moved for span in job.past[-1:])

@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
-from typing import Final, cast
+from typing import Final
 
 from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal
-from app.features.advice.plan_schemas import Measure, NightMove
+from app.features.advice.plan_schemas import NightMove
 from app.features.canaries.trials import move_obstacle
 from app.features.executions.queries import catch_up
 from app.features.jobs.rescheduling import (
-    COMMENT_PREFIX,
     BatchResult,
     StartChange,
     apply_moves,
@@ -26,23 +24,22 @@ from app.features.jobs.rescheduling import (
 from app.node.services import Services
 from engine.core.clock import DAY_US
 from engine.core.ids import JobId, sub_request_id
-from engine.history.queries.job_patterns import CommentedVersion, versions_with_comment
+from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
 from engine.model.jobs.job import Job, WindowStart
+from engine.model.jobs.origin import OriginKind, PredictedPeak, VersionOrigin
 from engine.timing.moves import CHECKED_FIRES, SplicedSchedule, switch_time
 from engine.timing.schedule import Schedule
 from engine.timing.zones import find_zone
 
 PLAN: Final = "plan"
 """The start of the ID of a plan's batch."""
-_PREDICTION: Final = re.compile(r"predicted peak of (jobs|cpu|memory): (\d+\.\d+)$")
+MOVE_KINDS: Final = (OriginKind.BALANCE, OriginKind.PLAN)
 
 
-async def batch_versions(services: Services, batch: str) -> list[CommentedVersion]:
+async def batch_versions(services: Services, batch: str) -> list[RecordedVersion]:
     """Return the job versions that a batch of moves has created."""
     await catch_up(services)
-    return await run_in_threadpool(
-        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
-    )
+    return await run_in_threadpool(versions_by_origin, services.history, *MOVE_KINDS, batch=batch)
 
 
 async def apply_plan(
@@ -52,7 +49,7 @@ async def apply_plan(
     batch, gate, view = batch_name(key, PLAN), services.gate, services.view
     applied = unedited(services, await batch_versions(services, batch))
     changes = await run_in_threadpool(
-        _checked, services, moves, {version.job_id for version in applied}
+        _checked, services, moves, batch, {version.job_id for version in applied}
     )
     done = await apply_moves(gate, view, changes, batch=batch, actor=actor, request_id=key)
     if done.skipped:
@@ -63,13 +60,7 @@ async def apply_plan(
     return done
 
 
-def prediction_of(version: CommentedVersion) -> tuple[Measure, float] | None:
-    """Return the peak that a plan predicted for a job's machine. Its version's comment has it."""
-    found = _PREDICTION.search(version.comment)
-    return (cast(Measure, found[1]), float(found[2])) if found else None
-
-
-def check_undo(services: Services, versions: Sequence[CommentedVersion]) -> None:
+def check_undo(services: Services, versions: Sequence[RecordedVersion]) -> None:
     """Refuse to undo a plan if a dependent would then wait for a different run. Blocks."""
     former = {
         version.job_id: services.queries.versions(version.job_id)[1]["config"]["schedule"]
@@ -78,7 +69,7 @@ def check_undo(services: Services, versions: Sequence[CommentedVersion]) -> None
     _check_dependencies(services, former)
 
 
-def unedited(services: Services, versions: Sequence[CommentedVersion]) -> list[CommentedVersion]:
+def unedited(services: Services, versions: Sequence[RecordedVersion]) -> list[RecordedVersion]:
     return [
         version
         for version in versions
@@ -87,7 +78,7 @@ def unedited(services: Services, versions: Sequence[CommentedVersion]) -> list[C
 
 
 def _checked(
-    services: Services, moves: Sequence[NightMove], applied: set[JobId]
+    services: Services, moves: Sequence[NightMove], batch: str, applied: set[JobId]
 ) -> list[StartChange]:
     jobs = [find_job(services, move["job"]) for move in moves]
     planned, now_us, changes = {job.id for job in jobs}, services.clock.now_us(), []
@@ -100,9 +91,10 @@ def _checked(
             obstacle = move_obstacle(services.context.view, job, spec, 0, now_us, planned)
         if obstacle:
             raise _conflict(move["job"], f"{obstacle}; plan again")
-        note = f"predicted peak of {move['measure']}: {move['peak']:.2f}"
+        peak = PredictedPeak(measure=move["measure"], value=move["peak"])
+        origin = VersionOrigin(kind=OriginKind.PLAN, batch=batch, peak=peak)
         changes.append(
-            StartChange(job.id, move["job"], job.version, spec.schedule, move["window"], note)
+            StartChange(job.id, move["job"], job.version, spec.schedule, move["window"], origin)
         )
     if not applied:
         _check_dependencies(services, {change.job_id: change.schedule for change in changes})

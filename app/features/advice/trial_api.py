@@ -13,7 +13,7 @@ from app.api.envelope import errors, optional_body
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.advice.outcomes import TRIAL_PREFIX, version_comment
+from app.features.advice.outcomes import predicted_saving
 from app.features.advice.ranking import advice_for, allowed_moves
 from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
 from app.features.canaries.trials import move_obstacle, start_delay_us
@@ -27,6 +27,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary import CanaryRule, TimeTrial, TrialClaim
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.model.kinds.rule import is_within, span_of
 from engine.model.validation.reader import Reader
 from engine.timing.interval import shortest_interval
@@ -66,7 +67,7 @@ async def start_trial(
     job = find_job(services, ref)
     if services.gate.proposer.earlier_result(key) is not None:
         return answer(job_model(services, job), 201)
-    schedule, move, comment, claim = await run_in_threadpool(_plan, services, job, schedule, hours)
+    schedule, move, origin, claim = await run_in_threadpool(_plan, services, job, schedule, hours)
     trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.old) or DAY_US)
     changed = await services.gate.jobs.update(
         job.id,
@@ -74,7 +75,7 @@ async def start_trial(
         actor=actor_of(request),
         request_id=key,
         if_version=job.version if if_version is None else if_version,
-        comment=comment,
+        origin=origin,
         said={"schedule": schedule},
         canary=CanaryRule(
             steps=(50,),
@@ -89,8 +90,8 @@ async def start_trial(
 
 def _plan(
     services: Services, job: Job, schedule: str, hours: str
-) -> tuple[str, Move, str, TrialClaim | None]:
-    """Return the schedule to try, the move to it, the version's comment and the claim to test."""
+) -> tuple[str, Move, VersionOrigin, TrialClaim | None]:
+    """Return the schedule to try, the move to it, the version's origin and the claim to test."""
     if reason := _why_no_trial(services, job):
         raise Refusal("CONFLICT", f"{job.name} cannot have a trial: {reason}")
     try:
@@ -113,13 +114,10 @@ def _plan(
         times = [at + delay_us for at in moved for delay_us in (0, start_delay_us(spec))]
         if all(is_within(wall_at(zone, at) // MINUTE_US % (24 * 60), span) for at in times):
             if row and (option := options.get(text)):
-                return (
-                    text,
-                    move,
-                    version_comment(TRIAL_PREFIX, [option.title], [row]),
-                    option.claim,
-                )
-            return text, move, TRIAL_PREFIX + text, None
+                saving = predicted_saving([row])
+                origin = VersionOrigin(kind=OriginKind.TRIAL, note=option.title, saving=saving)
+                return text, move, origin, option.claim
+            return text, move, VersionOrigin(kind=OriginKind.TRIAL, note=text), None
     if schedule or options:
         raise invalid("hours", f"no time to try is within {hours}", "allow other hours")
     raise invalid("schedule", "no other time is recommended for this job", "give a schedule to try")

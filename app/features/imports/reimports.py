@@ -9,7 +9,6 @@ from typing import Any, Final
 
 from app.features.imports.importers.importer import SOURCE
 from app.features.imports.importers.reimport import (
-    REIMPORT_COMMENT,
     ReimportPlan,
     imported_baselines,
 )
@@ -18,8 +17,9 @@ from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import JobId, sub_request_id
-from engine.history.queries.job_patterns import imported_versions
+from engine.history.queries.version_origins import imported_versions
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 
 HISTORY_WAIT_S: Final = 10.0
 MAX_CONCURRENT_UPDATES: Final = 50
@@ -38,7 +38,7 @@ def imported_before(services: Services, jobs: Sequence[Job], system: str) -> dic
         raise NotReady(
             "this node's history has not caught up with recent job changes; retry after a moment"
         )
-    versions = imported_versions(services.history, edited, REIMPORT_COMMENT) if edited else {}
+    versions = imported_versions(services.history, edited) if edited else {}
     return imported_baselines(imported, versions)
 
 
@@ -63,7 +63,7 @@ async def apply_source_changes(
                     actor=options["actor"],
                     request_id=sub_request_id(options["request_id"], item.existing_job.id),
                     if_version=item.existing_job.version,
-                    comment=REIMPORT_COMMENT,
+                    origin=VersionOrigin(kind=OriginKind.IMPORT),
                     dry_run=dry_run,
                     said=item.reimport.source_fields,
                 )

@@ -38,10 +38,11 @@ from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.core.ids import JobId, sub_request_id
-from engine.history.queries.job_patterns import versions_with_comment
+from engine.history.queries.version_origins import versions_by_origin
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
 from engine.model.jobs.job_references import deletion_order
+from engine.model.jobs.origin import COMMENT_MAX, OriginKind, VersionOrigin
 from engine.model.pause import Pause, ScopeKind
 from engine.model.pause_document import parse_pause
 
@@ -50,7 +51,6 @@ router = ApiRouter(
 )
 
 BATCHES_MAX: Final = 10
-NOTE: Final = "bulk "
 KIND: Final = "bulk"
 INVERSE: Final = {"enable": "disable", "disable": "enable"}
 _SET_BY_CHRONOS: Final = ("version", "updated_at", "updated_by", "next_run")
@@ -76,16 +76,13 @@ async def list_batches(request: Request) -> Reply[BulkBatches]:
     """List the bulk changes that can be undone, newest first."""
     services = services_of(request)
     await catch_up(services)
-    noted = await run_in_threadpool(versions_with_comment, services.history, NOTE)
-    notes = {
-        version.comment.split(": ")[0]: version.comment.partition(": ")[2] for version in noted
-    }
+    noted = await run_in_threadpool(versions_by_origin, services.history, OriginKind.BULK_EDIT)
     batches: list[BulkBatch] = [
         {
             "batch": batch.name,
             "at": rfc3339(batch.at_us),
             "by": batch.by,
-            "note": notes[f"{NOTE}{batch.name}"],
+            "note": batch.note,
             "changed": batch.moved,
             "undoable": batch.undoable,
         }
@@ -182,7 +179,7 @@ def _bulk_action(
             return ActionResult(done.value, differences)
         edit = parse_edit(body)
         before = job_document(job)
-        note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or edit.summary}"
+        note = str(body.get("note") or edit.summary)[:COMMENT_MAX]
         update = partial(
             write_service.jobs.update,
             job.id,
@@ -190,7 +187,7 @@ def _bulk_action(
             actor=actor,
             request_id=request_id,
             if_version=job.version,
-            comment=note[:500],
+            origin=VersionOrigin(kind=OriginKind.BULK_EDIT, batch=batch_name(key, KIND), note=note),
         )
         edited = await update(dry_run=True)
         if edited.version == job.version:
@@ -377,8 +374,9 @@ async def _undo(
     if isinstance(batch, str) and batch.startswith("pau_"):
         return await _resume(services, batch.split(","), actor, key, dry_run=dry_run)
     await catch_up(services)
-    prefix = f"{NOTE}{batch}: "
-    noted = await run_in_threadpool(versions_with_comment, services.history, prefix)
+    noted = await run_in_threadpool(
+        versions_by_origin, services.history, OriginKind.BULK_EDIT, batch=str(batch)
+    )
     if not noted:
         raise not_found("batch", str(batch)[:60], "use a batch listed by GET /api/v1/bulk")
     done = await undo_moves(

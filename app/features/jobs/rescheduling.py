@@ -6,33 +6,35 @@ Jobs that were edited in the meantime are left unchanged.
 from __future__ import annotations
 
 import hashlib
-import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple, NotRequired, TypedDict
+from typing import NamedTuple, NotRequired, TypedDict
 
 from app.features.jobs.bulk_schemas import BulkSkipped
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId, sub_request_id
-from engine.history.queries.job_patterns import CommentedVersion
+from engine.history.queries.version_origins import RecordedVersion
 from engine.model.jobs.document import job_document
+from engine.model.jobs.origin import VersionOrigin
 from engine.state.view import View
-
-COMMENT_PREFIX: Final = "balance "
-_BATCH_COMMENT: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
+from engine.timing.periods import Covers
 
 
 class StartChange(NamedTuple):
-    """A job's new start time and window, for the version that the caller saw."""
+    """A job's new start time and window, for the version that the caller saw.
+
+    `covers` is set if the job needs another value to keep its periods.
+    """
 
     job_id: JobId
     name: str
     version: int
     schedule: str
     window: str
-    note: str
+    origin: VersionOrigin
+    covers: Covers | None = None
 
 
 class ChangedJob(TypedDict):
@@ -60,6 +62,7 @@ class MoveBatch:
     name: str
     at_us: Instant
     by: str
+    note: str
     moved: int = 0
     undoable: int = 0
 
@@ -93,7 +96,8 @@ async def apply_moves(
             "window": move.window,
             "window_start": "fixed",
         }
-        note = f"{COMMENT_PREFIX}{done.batch}: {move.note}"
+        if move.covers:
+            document["covers"] = move.covers.value
         try:
             changed = await gate.jobs.update(
                 job.id,
@@ -101,7 +105,7 @@ async def apply_moves(
                 actor=actor,
                 request_id=sub_request_id(request_id, job.id),
                 if_version=move.version,
-                comment=note,
+                origin=move.origin,
                 is_move=True,
             )
         except (Refused, InvalidDocument) as error:
@@ -118,7 +122,7 @@ async def apply_moves(
     return done
 
 
-def result_from_versions(batch: str, noted: Iterable[CommentedVersion]) -> BatchResult:
+def result_from_versions(batch: str, noted: Iterable[RecordedVersion]) -> BatchResult:
     """Rebuild the result of an already applied bulk schedule change from job versions."""
     done = BatchResult(batch)
     for version in noted:
@@ -130,7 +134,7 @@ def result_from_versions(batch: str, noted: Iterable[CommentedVersion]) -> Batch
 async def undo_moves(
     gate: Gate,
     view: View,
-    noted: Iterable[CommentedVersion],
+    noted: Iterable[RecordedVersion],
     *,
     batch: str,
     actor: str,
@@ -172,14 +176,12 @@ async def undo_moves(
     return done
 
 
-def batches_of(noted: Iterable[CommentedVersion], view: View) -> list[MoveBatch]:
+def batches_of(noted: Iterable[RecordedVersion], view: View) -> list[MoveBatch]:
     """Group job versions by bulk schedule change, newest first, if any can be undone."""
     batches: dict[str, MoveBatch] = {}
     for version in noted:
-        match = _BATCH_COMMENT.match(version.comment)
-        if match is None:
-            continue
-        batch = batches.setdefault(match[1], MoveBatch(match[1], version.at_us, version.by))
+        name, note = version.origin.batch, version.origin.note
+        batch = batches.setdefault(name, MoveBatch(name, version.at_us, version.by, note))
         batch.moved += 1
         job = view.job(version.job_id)
         batch.undoable += job is not None and job.version == version.version

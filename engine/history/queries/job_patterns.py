@@ -1,44 +1,16 @@
-"""Queries jobs' typical start times, durations and version comments, for recommendations."""
+"""Queries jobs' typical start times and durations, for recommendations."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, NamedTuple
-
-import orjson
+from typing import TYPE_CHECKING, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable, fetch_all, fetch_one, fetch_table
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.job import Document
-from engine.model.jobs.target_document import recorded_document
 
 if TYPE_CHECKING:
     import pyarrow as pa
-
-COMMENTED_VERSIONS_MAX: Final = 20_000
-
-
-@dataclass(frozen=True, slots=True)
-class CommentedVersion:
-    """A version of a job with its comment. `at_us` is in microseconds UTC."""
-
-    job_id: JobId
-    job_name: str
-    namespace: str
-    version: int
-    at_us: Instant
-    by: str
-    comment: str
-
-
-class ImportedVersion(NamedTuple):
-    """A job's configuration at one version, and whether an import created that version."""
-
-    config: Document
-    is_import: bool
 
 
 def advice_runs(
@@ -98,24 +70,3 @@ def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
     """Return the median duration of a job's last 100 runs in ms, or None if it has none."""
     row = fetch_one(history, sql("usual_duration"), {"job_id": job_id})
     return row[0] if row else None
-
-
-def versions_with_comment(history: Readable, prefix: str) -> list[CommentedVersion]:
-    """Return the job versions whose comment starts with `prefix`, newest first."""
-    parameters = {"prefix": prefix, "most": COMMENTED_VERSIONS_MAX}
-    return [CommentedVersion(*row) for row in fetch_all(history, sql("noted_versions"), parameters)]
-
-
-def imported_versions(
-    history: Readable, jobs: Collection[JobId], prefix: str
-) -> dict[JobId, list[ImportedVersion]]:
-    """Return each job's first version and the versions whose comment starts with `prefix`.
-
-    Each of the latter is preceded by the version before it.
-    """
-    versions = defaultdict[JobId, list[ImportedVersion]](list)
-    parameters = {"jobs": list(jobs), "prefix": prefix}
-    for job, config, is_import in fetch_all(history, sql("imported_versions"), parameters):
-        document = recorded_document(orjson.loads(config))
-        versions[job].append(ImportedVersion(document, is_import))
-    return versions

@@ -8,6 +8,8 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+import msgspec
+
 from engine.core.ids import Instant
 from engine.history.audit.rows import (
     changes_of,
@@ -18,6 +20,7 @@ from engine.history.audit.rows import (
 from engine.history.storage.row_values import Row, make_row, to_json
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.origin import VersionOrigin
 from engine.state.messages import Committed, Rejected
 from engine.state.messages.audit import AttemptsNoted
 from engine.state.messages.findings import FindingChanged
@@ -85,6 +88,14 @@ def job_version_row(
         comment,
         to_json(job_document(job)),
     )
+
+
+def version_origin_row(
+    head: tuple[int, Instant], position: int, job: Job, origin: VersionOrigin
+) -> Row:
+    details = to_json(msgspec.to_builtins(origin))
+    values = (job.id, job.namespace, job.version, origin.kind.value, origin.batch, details)
+    return make_row(head, position, values)
 
 
 def audit_row(head: tuple[int, Instant], position: int, committed: Committed) -> Row:

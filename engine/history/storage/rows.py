@@ -25,6 +25,7 @@ from engine.history.storage.change_rows import (
     finding_row,
     job_version_row,
     noted_audit_rows,
+    version_origin_row,
 )
 from engine.history.storage.changes import incident_changes, resource_change
 from engine.history.storage.row_values import Row, Rows, make_row
@@ -311,6 +312,9 @@ def _project_rare(
         rows["job_versions"].append(
             job_version_row(head, position, event.job, "updated", actor, event.comment)
         )
+        if event.origin:
+            origin_row = version_origin_row(head, position, event.job, event.origin)
+            rows["version_origins"].append(origin_row)
     elif isinstance(event, JobSwitched):
         rows["job_versions"].append(job_version_row(head, position, event.job, event.change, actor))
     else:

@@ -532,11 +532,29 @@ RUN_FILES: Final = Table(
     ),
 )
 
+VERSION_ORIGINS: Final = Table(
+    "version_origins",
+    "One row per job version with a comment, which says what made it. Older versions have none",
+    (
+        *_RAFT,
+        Column("job_id", "VARCHAR", "ID of the job"),
+        Column("namespace", "VARCHAR", "Namespace of the job"),
+        Column("version", "INTEGER", "Version of the job"),
+        Column(
+            "kind",
+            "VARCHAR",
+            "edit, recommendation, trial, kept_trial, bulk_edit, balance, plan or import",
+        ),
+        Column("batch", "VARCHAR", "ID of the bulk edit, balancing or plan; otherwise empty"),
+        Column("origin", "JSON", "The same, with the reason and the predicted saving or peak"),
+    ),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
     *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS, ATTEMPT_REPORTS, RUN_METRICS),
-    RUN_FILES,
+    *(RUN_FILES, VERSION_ORIGINS),
 )
 """The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 

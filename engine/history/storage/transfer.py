@@ -26,6 +26,7 @@ from engine.history.storage.schema import (
     RUN_FILES,
     RUN_METRICS,
     STORED,
+    VERSION_ORIGINS,
     WORKFLOW_RECORDS,
     Table,
 )
@@ -59,6 +60,7 @@ _ADDED_IN: Final = {
     ATTEMPT_REPORTS: 12,
     RUN_METRICS: 12,
     RUN_FILES: 13,
+    VERSION_ORIGINS: 13,
 }
 """The schema version of each table that a peer of the second release does not know."""
 _MAGIC: Final = b"CHRH"

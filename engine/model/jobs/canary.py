@@ -17,10 +17,6 @@ CANARY_FIELDS: Final = frozenset(
 )
 """Job fields in which a canary's two versions may differ: those that define what a run does."""
 TRIAL_FIELDS: Final = frozenset({"schedule", "written"})
-ADVICE_PREFIX: Final = "advice: "
-"""The prefix of the comment on a job version that applied a recommendation."""
-KEPT_PREFIX: Final = f"{ADVICE_PREFIX}kept after a trial"
-"""The prefix of the comment on the job version that ends a successful trial."""
 _GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
 _WHOLE: Final = 1 << 64
 

@@ -22,6 +22,7 @@ from engine.guard.need import (
 from engine.guard.review import Review, approval_needs
 from engine.model.jobs.canary import CanaryRule, Handover
 from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec, SecretHolder
+from engine.model.jobs.origin import VersionOrigin
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by
@@ -127,6 +128,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         handover: if set, the edit moves fire times, and this takes the place of `next_us`.
         secret_holders: if set, replaces those of the job, even if nothing else changes.
         derived: the edits that give dependents this job's new name or fire times.
+        origin: what makes the new version. Without it, only the comment can show that.
     """
 
     ABOUT = "id"
@@ -149,6 +151,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     handover: Handover | None = None
     secret_holders: tuple[SecretHolder, ...] | None = None
     derived: tuple[UpdateJob, ...] = ()
+    origin: VersionOrigin | None = None
 
     @property
     def kept_dependents(self) -> tuple[JobId, ...]:
@@ -329,6 +332,7 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     before: Job | None = None
     is_restored: bool = False
     kept_dependents: tuple[JobId, ...] = ()
+    origin: VersionOrigin | None = None
 
     def to_document(self, reading: EventContext) -> Document:
         description = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")

@@ -5,8 +5,9 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import JobId
-from engine.model.jobs.canary import KEPT_PREFIX, Canary
+from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import Job
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import (
     CanaryBegan,
@@ -104,11 +105,16 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
     )
     if not command.is_promoted:
         changed = with_mark_after_rollback(changed, before)
-    comment = KEPT_PREFIX if command.is_promoted else f"rollback to version {canary.base}"
+    ending = "kept after a trial" if command.is_promoted else f"rollback to version {canary.base}"
+    origin = VersionOrigin(
+        kind=OriginKind.KEPT_TRIAL if command.is_promoted else OriginKind.EDIT,
+        note=f"{ending}: {command.reason}" if command.reason else ending,
+    )
     yield JobUpdated(
         job=changed,
         next_us=handover.next_us if handover else state.next_us.get(job.id),
-        comment=f"{comment}: {command.reason}" if command.reason else comment,
+        comment=origin.comment,
+        origin=origin if context.rules.records_version_origins else None,
         former=job if is_version_in_use(state, job) else None,
         before=job,
         is_restored=context.rules.marks_restored_versions and not command.is_promoted,

@@ -223,6 +223,7 @@ def _save_version(
         former=former,
         before=job,
         kept_dependents=command.kept_dependents,
+        origin=command.origin,
     )
     cause = "calendar" if job.spec.timing == changed.spec.timing else "schedule"
     yield from record_missed(state, changed, command.handover, cause)

@@ -8,6 +8,7 @@ from msgspec import UNSET, UnsetType, structs
 
 from engine.model.finding import Finding
 from engine.model.jobs.job import Job, JobSpec, Webhook, WebhookAuth
+from engine.model.jobs.origin import VersionOrigin
 from engine.model.resource import Resource
 from engine.model.runs.execution import (
     AttemptOutcome,
@@ -291,7 +292,11 @@ def story() -> list[Committed]:
         committed(
             6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=second_job, **failed)
         ),  # type: ignore[arg-type]
-        committed(7, "UpdateJob", JobUpdated(job=changed, next_us=NOON, comment="faster")),
+        committed(
+            7,
+            "UpdateJob",
+            JobUpdated(job=changed, next_us=NOON, comment="faster", origin=VersionOrigin()),
+        ),
         committed(8, "DisableJob", JobSwitched(job=off, next_us=None), target="job_2"),
         committed(
             9, "DeleteJob", target="job_9", result=Rejected(code="NOT_FOUND", message="no job_9")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from app.features.jobs.rescheduling import COMMENT_PREFIX
 from tests.kit.routes.requests import Case
 
 if TYPE_CHECKING:
@@ -34,9 +33,8 @@ async def new_nightly_job(data: Data) -> str:
 
 
 async def new_batch(data: Data) -> str:
-    """Create a load balancer batch, which is recorded in the comment of a job version."""
-    batch = f"bal_{next(data.numbers):012}"
-    await data.call(
-        f"jobs/$new_job?comment={COMMENT_PREFIX}{batch}: moved", {"window": "5m"}, "PATCH"
-    )
-    return batch
+    """Apply a plan that moves one job."""
+    job = await data.call(f"jobs/{await new_nightly_job(data)}", method="GET")
+    move = {"job": job["id"], "version": job["version"], "schedule": "0 3 * * *", "window": "0s"}
+    move |= {"current": job["schedule"], "timezone": "UTC", "measure": "jobs", "peak": 1}
+    return (await data.call("night/apply", {"moves": [move]}))["batch"]

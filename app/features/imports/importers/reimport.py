@@ -25,8 +25,6 @@ from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.jobs.upgrade_fields import without_upgrade_values
 
-REIMPORT_COMMENT: Final = "imported again"
-"""Comment on job versions written by a re-import, so the next import can recognize them."""
 FIRST_DESCRIPTION: Final = "first_description"
 """Key of an edited job's baseline, with the description that the job was created with."""
 _REDACTED_FIELDS: Final = ("url", "headers", "auth")

@@ -15,3 +15,15 @@ CREATE TABLE run_files (
     csv_layout JSON,
     table_problem VARCHAR
 );
+
+CREATE TABLE version_origins (
+    raft_index BIGINT,
+    raft_pos INTEGER,
+    recorded_at TIMESTAMP,
+    job_id VARCHAR,
+    namespace VARCHAR,
+    version INTEGER,
+    kind VARCHAR,
+    batch VARCHAR,
+    origin JSON
+);
