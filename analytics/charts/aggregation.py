@@ -29,6 +29,9 @@ INTERVALS_MAX: Final = 200
 DOT_COLUMNS, DOT_ROWS = 160, 40
 EXACT_DOTS_MAX: Final = 2_500
 """Up to this many runs each have their own dot."""
+RERUN_ALLOWANCE: Final = 1.25
+"""The most runs a day, on average, that a line joins instead of summarizing them."""
+_DAY_S: Final = 86_400
 LINEAR_RANGE_MAX: Final = 25
 """If the longest run takes this many times as long as a typical one, a linear axis hides those."""
 OTHERS: Final = "(others)"
@@ -56,7 +59,8 @@ class Aggregator:
     Args:
         run: runs a query, and returns its rows as JSON values.
         points: a query with the columns `value`, `series` and `is_previous`. Depending on the type
-            of chart, it also needs `time`, `local_start`, `against` and `is_failure`.
+            of chart, it also needs `job_id`, `time`, `local_start`, `against` and
+            `is_failure`.
         measure: describes `value`.
         by: the name of the grouping in `series`, or "".
         groups_max: the number of groups to show.
@@ -98,6 +102,20 @@ class Aggregator:
         is_wide = 0 < LINEAR_RANGE_MAX * (self._geometric_mean or 0) < self._high
         is_durations = has_dots and self._measure.unit == "ms" and self._low >= 0
         is_logarithmic = mixes_jobs and is_durations and is_wide
+        fields: dict[str, Any] = {
+            "axis": "time",
+            "x_range": (start.isoformat(), end.isoformat()),
+            "dots": self._dots("time", "epoch(time)", span_s, is_logarithmic=is_logarithmic)
+            if has_dots
+            else (),
+            "is_logarithmic": is_logarithmic,
+            "marks_only": mixes_jobs,
+        }
+        if has_dots and self._has_daily_runs(span_s):
+            rows = self._values("time::VARCHAR AS time")
+            rows = [(at.replace(" ", "T"), *rest) for at, *rest in rows]
+            labels = sorted({row[0] for row in rows})
+            return self._chart("line", labels, rows, name="each run", joins_runs=True, **fields)
         runs_per_group = self.count // max(1, len(self.groups))
         least = 16 if has_dots else 100  # without dots, long intervals would hide a short outage
         wanted = runs_per_group if is_total else runs_per_group // 5
@@ -120,16 +138,22 @@ class Aggregator:
             "bars" if is_total else "line",
             labels,
             rows,
-            axis="time",
             step_s=step_s,
-            x_range=(start.isoformat(), end.isoformat()),
             bands=bands if has_bands else (),
-            dots=self._dots("time", "epoch(time)", span_s, is_logarithmic=is_logarithmic)
-            if has_dots
-            else (),
-            is_logarithmic=is_logarithmic,
-            marks_only=mixes_jobs,
+            **fields,
         )
+
+    def _has_daily_runs(self, span_s: float) -> bool:
+        """Return whether each group is one job that runs at most about once a day."""
+        runs_max = RERUN_ALLOWANCE * (span_s / _DAY_S + 1)
+        if not 0 < self.count <= min(EXACT_DOTS_MAX, runs_max * len(self.groups)):
+            return False
+        ((jobs, runs),) = self._run(
+            f"{self._with}SELECT max(jobs), max(runs) FROM (SELECT count(DISTINCT job_id) AS jobs, "
+            f"count(*) AS runs FROM (SELECT {self._series}, is_previous, job_id FROM points) "
+            "GROUP BY series, is_previous)"
+        )
+        return bool(jobs == 1 and runs <= runs_max)
 
     def bars(self) -> Chart:
         """Draw one bar for each group."""

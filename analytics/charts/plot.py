@@ -180,7 +180,8 @@ def _series(chart: Chart, index: int) -> Figure:
                 zip(chart.short_labels(), values, strict=True)
             )
         ],
-        "hoverinfo": "text",
+        # A click must reach the dot under the line, which opens the run.
+        "hoverinfo": "skip" if chart.joins_runs and not is_faint else "text",
     }
     if chart.shape == "grouped_bars" or (chart.shape == "bars" and not is_faint):
         # The outline keeps a bar visible that is less than a pixel high.
@@ -243,6 +244,13 @@ def _dots(chart: Chart, index: int) -> Figure:
     }
 
 
+def _time_span(chart: Chart) -> timedelta:
+    if not chart.joins_runs:
+        return timedelta(seconds=chart.step_s * len(chart.labels))
+    start, end = map(datetime.fromisoformat, chart.x_range)
+    return end - start
+
+
 def _annotation_markers(chart: Chart) -> Iterator[Figure]:
     for kind, color in ANNOTATION_COLOR.items():
         if own := {i: event for i, event in enumerate(chart.annotations) if event.kind == kind}:
@@ -281,7 +289,7 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
         if event.low is not None and event.high is not None:
             green = STATUS_COLOR["success"]
             # The range of a single run would have no width.
-            margin = timedelta(seconds=EXPECTED_MARGIN * chart.step_s * len(chart.labels))
+            margin = EXPECTED_MARGIN * _time_span(chart)
             yield span | {
                 "x0": str(datetime.fromisoformat(event.start) - margin),
                 "x1": str(datetime.fromisoformat(event.end) + margin),

@@ -34,6 +34,8 @@ def cell_selection(chart: Chart, rows: Sequence[int], columns: Sequence[int]) ->
         return selection | {"hours" if chart.labels == HOURS else "weeks": labels}
     if chart.edges:
         return selection | {"value": [chart.edges[first], nextafter(chart.edges[last + 1], -inf)]}
+    if chart.joins_runs:
+        return selection | {"time": [labels[0], labels[-1]]}
     if chart.step_s:
         end = datetime.fromisoformat(labels[-1]) + timedelta(seconds=chart.step_s, microseconds=-1)
         return selection | {"time": [labels[0], end.isoformat()]}

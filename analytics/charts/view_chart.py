@@ -89,11 +89,13 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
 
 def _title(view: RunView, measure: Measure, chart: Chart) -> str:
     by, title = grouping_of(view).replace(":", " ", 1), measure.title
+    grouped = f", by {by}" if by else ""
+    if chart.joins_runs:
+        return f"{title} of each run{grouped}"
     if not (measure.is_tally or view.kind in KINDS_OF_SINGLE_RUNS):
         title += f" ({measure.statistic})"
     size, name = next(pair for pair in _INTERVALS if chart.step_s % pair[0] == 0)
     interval = counted(chart.step_s // size, name).removeprefix("1 ")
-    grouped = f", by {by}" if by else ""
     return {
         "series": f"{title} per {interval}{grouped}",
         "bars": f"{title} by {by}",

@@ -16,8 +16,10 @@ from engine.model.parameter import quote_literal, tag_condition
 from engine.model.run_view import (
     DEFAULT_GROUPINGS,
     GROUPINGS,
+    INPUT,
     MEASURES,
     METRIC,
+    OUTPUT,
     TAG,
     Measure,
     RunView,
@@ -65,11 +67,36 @@ def grouping_of(view: RunView) -> str:
 
 def grouping_sql(name: str) -> str:
     """Return the SQL for the name of a run's group."""
-    key = "/" + name.removeprefix(TAG).replace("~", "~0").replace("/", "~1")  # a JSON pointer
-    text = GROUPINGS.get(name) or f"json_extract_string(tags, {quote_literal(key)})"
+    if name.startswith((OUTPUT, INPUT)):
+        text = "group_value"  # see `_group_join`
+    else:
+        text = (
+            GROUPINGS.get(name) or f"json_extract_string(tags, {_pointer(name.removeprefix(TAG))})"
+        )
     if name in ("job", "weekday", "hour"):  # never empty, and `nullif` would compute them twice
         return text
     return f"coalesce(nullif({text}, ''), '{NO_GROUP}')"
+
+
+def _pointer(*keys: str) -> str:
+    """Return the literal of a JSON pointer."""
+    return quote_literal("".join("/" + key.replace("~", "~0").replace("/", "~1") for key in keys))
+
+
+def _group_join(by: str, rows: str) -> str:
+    """Return the join that gives each run the output or input by which it is grouped."""
+    if by.startswith(OUTPUT):
+        value = f"json_extract_string(outputs, {_pointer(by.removeprefix(OUTPUT))})"
+        return (
+            f"\nLEFT JOIN (SELECT execution_id AS id, attempt AS attempts, left({value}, 200) "
+            f"AS group_value\n  FROM attempt_reports WHERE {rows}) USING (id, attempts)"
+        )
+    # A sensitive input is an object, for which `json_value` is NULL.
+    value = f"json_value(data, {_pointer('inputs', by.removeprefix(INPUT))})::JSON ->> '$'"
+    return (
+        f"\nLEFT JOIN (SELECT execution_id AS id, any_value(left({value}, 200)) AS group_value"
+        f"\n  FROM run_contexts WHERE {rows} GROUP BY 1) USING (id)"
+    )
 
 
 def literals(texts: Iterable[str]) -> str:
@@ -110,7 +137,7 @@ def points_sql(view: RunView, period: Period, *more_columns: str) -> str:
         time += f" + to_microseconds(if(is_previous, {shift // timedelta.resolution}, 0))"
     by = grouping_of(view)
     columns = [
-        "id, job, is_failure",
+        "id, job_id, job, is_failure",
         f"{is_previous} AS is_previous",
         f"{time} AS time",
         f"{period.local_sql('coalesce(started_at, completed_at)')} AS local_start",
@@ -125,6 +152,8 @@ def points_sql(view: RunView, period: Period, *more_columns: str) -> str:
         *runs,
         f"completed_at >= '{rfc3339(since_us)}' AND completed_at < '{rfc3339(period.until_us)}'",
     ]
+    if by.startswith((OUTPUT, INPUT)):
+        source += _group_join(by, recorded_since(since_us))
     if "cost" in (view.measure, view.against):
         source += _COST_JOIN.format(runs=" AND ".join(runs))
     for column, name in (("value", view.measure), ("against", view.against)):

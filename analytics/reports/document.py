@@ -88,6 +88,7 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     Attributes:
         faint: the series that are drawn dashed or pale, such as those of the previous period.
         step_s: if set, each time is the start of an interval of this length.
+        joins_runs: whether each value of a line is that of one run, which also has a dot.
         edges: if the labels name the bins of a histogram, the limits of those bins.
         x_range: the ends of the x axis, written like labels.
         x_format: the `strftime` format of times whose date means nothing.
@@ -110,6 +111,7 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     dots: tuple[Dots, ...] = ()
     annotations: tuple[Annotation, ...] = ()
     step_s: int = 0
+    joins_runs: bool = False
     edges: tuple[float, ...] = ()
     x_range: tuple[str, ...] = ()
     x_title: str = ""

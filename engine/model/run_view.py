@@ -11,6 +11,8 @@ from engine.model.validation.checked import Checked
 Statistic: TypeAlias = Literal["median", "mean", "p95", "max", "total"]
 METRIC: Final = "metric:"
 TAG: Final = "tag:"
+OUTPUT: Final = "output:"
+INPUT: Final = "input:"
 
 
 class Measure(NamedTuple):
@@ -60,10 +62,11 @@ GROUPINGS: Final = {
 """The SQL for each grouping. `local_start` is the run's start in the chart's time zone."""
 
 
-def _one_of(names: tuple[str, ...], prefix: str) -> AfterValidator:
+def _one_of(names: tuple[str, ...], *prefixes: str) -> AfterValidator:
     def check(name: str) -> str:
-        if name not in names and not (name.startswith(prefix) and name != prefix):
-            raise ValueError(f"must be one of {', '.join(filter(None, names))}, or {prefix}NAME")
+        if name not in names and not (name.startswith(prefixes) and name not in prefixes):
+            named = " or ".join(f"{prefix}NAME" for prefix in prefixes)
+            raise ValueError(f"must be one of {', '.join(filter(None, names))}, or {named}")
         return name
 
     return AfterValidator(check)
@@ -92,8 +95,11 @@ class RunView(Checked):
     """How runs are summarized. The default depends on the measure."""
     by: Annotated[
         Text,
-        _one_of(("", *GROUPINGS), TAG),
-        Field(description=f"The grouping: one of {', '.join(GROUPINGS)}, or tag:KEY."),
+        _one_of(("", *GROUPINGS), TAG, OUTPUT, INPUT),
+        Field(
+            description=f"The grouping: one of {', '.join(GROUPINGS)}, tag:KEY, output:NAME or "
+            "input:NAME."
+        ),
     ] = ""
     against: Annotated[Text, _one_of(("", *MEASURES), METRIC)] = ""
     """The measure on the x axis of a scatter plot."""

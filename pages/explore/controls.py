@@ -16,9 +16,11 @@ from engine.core.ids import is_job_id
 from engine.model.run_view import (
     DEFAULT_GROUPINGS,
     GROUPINGS,
+    INPUT,
     KINDS_OF_SINGLE_RUNS,
     MEASURES,
     METRIC,
+    OUTPUT,
     TAG,
     RunView,
     Statistic,
@@ -54,7 +56,8 @@ def view_controls(console: Console, period: TimeRange) -> dict[str, Any]:
             label_visibility="collapsed",
         )
     measures = {name: measure.title for name, measure in MEASURES.items()}
-    measures |= {METRIC + name: name for name in _metrics(console, fields, period)}
+    reported = _reported_names(console, fields, period)
+    measures |= {METRIC + name: name for name in reported.get("metrics", ())}
     if kind in KINDS_OF_SINGLE_RUNS:
         measures = {name: title for name, title in measures.items() if not is_tally(name)}
         if is_tally(_in_url("measure")):
@@ -76,6 +79,8 @@ def view_controls(console: Console, period: TimeRange) -> dict[str, Any]:
                 DEFAULT_GROUPINGS.get(kind, ""),
                 *GROUPINGS,
                 *(TAG + tag.partition(":")[0] for tag in tags),
+                *(OUTPUT + name for name in reported.get("outputs", ())),
+                *(INPUT + name for name in reported.get("inputs", ())),
             ]
             groupings = {name: name or "nothing" for name in names}
             fields["by"] = _choice(st.selectbox, "Group by", "by", groupings, width=150)
@@ -110,15 +115,14 @@ def _jobs(console: Console, tags: list[str]) -> dict[str, Any]:
     }
 
 
-def _metrics(console: Console, fields: Mapping[str, Any], period: TimeRange) -> list[str]:
+def _reported_names(
+    console: Console, fields: Mapping[str, Any], period: TimeRange
+) -> Mapping[str, Any]:
+    """Return the lists `metrics`, `outputs` and `inputs` of the chosen jobs."""
     try:
-        return [
-            *ChartSpec(RunView.model_construct(**fields), period).request(console, "metrics")[
-                "metrics"
-            ]
-        ]
+        return ChartSpec(RunView.model_construct(**fields), period).request(console, "metrics")
     except ApiError:  # the chart shows the error
-        return []
+        return {}
 
 
 def _in_url(field: str) -> str:

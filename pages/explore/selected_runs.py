@@ -50,11 +50,13 @@ def _differences(selected: types.SelectedRuns) -> None:
             difference["selected"] - difference["others"],
             f"**{plain(difference['text'])}**  \n:gray[{shares}]",
         )
+        if same_runs := difference.get("same_runs"):
+            st.caption(plain(f"For nearly the same runs: {'; '.join(same_runs)}"))
     if selected["differences"]:
-        st.caption("A difference is a lead, and does not prove a cause.")
+        st.caption("Each run is compared with those of its own job. A lead does not prove a cause.")
     elif selected["total"] > 1 and selected["others"]:
         st.markdown(
-            "**Nothing stands out.** No host, version, weekday, hour, input, metric or concurrent "
+            "**Nothing stands out.** No date, code, host, input, output, metric or concurrent "
             "job differs by more than chance would explain."
         )
     else:

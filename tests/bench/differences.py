@@ -60,7 +60,8 @@ def first_difference(history, seed, cause=None):
         run_contexts=keys.assign(data=[*map(json.dumps, inputs)]),
     )
     slowest = RunSelection(value=[runs.duration_ms.quantile(rng.uniform(0.75, 0.9)), 1e12])
-    found = selected_runs(history.run, RunView(jobs=["job-0"]), PERIOD, slowest)["differences"]
+    view = RunView(jobs=["job-0"])
+    found = selected_runs(history.run, view, PERIOD, slowest, lambda codes: {})["differences"]
     return found[0]["name"] if found else None
 
 

@@ -369,7 +369,7 @@ def test_find_the_loads_without_rows(user: User) -> None:
     with user.task(clicks=6) as page:
         user.click("link", "Insights")
         explore(user, "", Jobs="demo-data/orders-load", Measure="rows")
-        expect(page.get_by_role("main")).to_contain_text("rows (median) per")
+        expect(page.get_by_role("main")).to_contain_text("rows of each run")
         drag_over_chart(page, (0.7, 0.5), (0.9999, 0.5))
         page.wait_for_url("**/explore?*until=*")
         idle(page)

@@ -160,7 +160,8 @@ class _Plot:
                 self._legend[band.name] = _color(band.color, depth * BAND_OPACITY)
                 self._fill(outline, self._legend[band.name])
         for dots in self._chart.dots:
-            radius, opacity = (1.4, 1.0) if dots.color == STATUS_COLOR["failed"] else (0.9, 0.55)
+            stands_out = self._chart.joins_runs or dots.color == STATUS_COLOR["failed"]
+            radius, opacity = (1.4, 1.0) if stands_out else (0.9, 0.55)
             color = self._legend[dots.name] = _color(dots.color, opacity)
             for x, y in zip(self._chart.positions(dots.x), dots.y, strict=True):
                 self.drawing.add(

@@ -81,7 +81,7 @@ def _layers(chart: Chart) -> tuple[list[str], list[_Layer]]:
     layers += [_Layer(name, values, _line(GREY, width=0.5)) for name, values in band_edges(chart)]
     for kind, color in ANNOTATION_COLOR.items():  # an event is marked on the axis, in its interval
         starts = (event.start for event in chart.annotations if event.kind == kind)
-        if rows := {bisect_right(chart.labels, start) - 1 for start in starts}:
+        if rows := {max(0, bisect_right(chart.labels, start) - 1) for start in starts}:
             marks = [0 if row in rows else None for row in range(len(chart.labels))]
             layers.append(_Layer(kind, marks, _markers(color, "triangle", 8)))
     for dots in chart.dots:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import replace
 from functools import partial
+from itertools import filterfalse
 from typing import Final
 
 import msgspec
@@ -26,7 +28,6 @@ from app.features.explore.schemas import (
     SelectedRuns,
     SelectionRequest,
 )
-from app.features.explore.selection import selected_runs
 from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.streaming import run_in_own_thread
@@ -42,6 +43,8 @@ router = ApiRouter(prefix="/api/v1/explore", needs="execution:read", tags=["expl
 YEARS_MAX: Final = 20
 SPAN_US_MAX: Final = YEARS_MAX * 366 * DAY_US
 METRICS_MAX: Final = 1_000
+RECENT_RUNS: Final = 5_000
+"""The names of outputs and inputs are those of this many of the latest runs that have any."""
 
 
 @router.post("/chart", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))
@@ -64,11 +67,28 @@ async def draw_chart(request: Request) -> Reply[RunChart]:
 
 @router.post("/metrics", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))
 async def find_metrics(request: Request) -> Reply[ReportedMetrics]:
-    """List up to 1,000 metrics that a view's jobs have reported since the start of its period."""
+    """List up to 1,000 metrics, text outputs and inputs each of a view's jobs in its period."""
     run, view, period = await _prepare(request, await read_model(request, ChartRequest))
     rows = " AND ".join([recorded_since(period.since_us), *job_conditions(view, tags_in="jobs")])
-    sql = f"SELECT DISTINCT name FROM run_metrics WHERE {rows} ORDER BY 1 LIMIT {METRICS_MAX}"  # noqa: S608  # quoted
-    return answer({"metrics": [name for (name,) in await run_in_own_thread(partial(run, sql))]})
+    metrics, outputs, inputs = await run_in_own_thread(partial(_names, run, rows))
+    is_metric = set(metrics).__contains__
+    return answer(
+        {"metrics": metrics, "outputs": [*filterfalse(is_metric, outputs)], "inputs": inputs}
+    )
+
+
+def _names(run: RunSql, rows: str) -> list[list[str]]:
+    """Return the names of the metrics, outputs and inputs in the rows that meet a condition."""
+    latest = f"ORDER BY raft_index DESC LIMIT {RECENT_RUNS}"
+    sources = (
+        f"run_metrics WHERE {rows}",
+        "(SELECT unnest(json_keys(outputs)) AS name FROM ("  # noqa: S608  # quoted
+        f"SELECT outputs FROM attempt_reports WHERE {rows} AND outputs::TEXT <> '{{}}' {latest}))",
+        "(SELECT unnest(json_keys(data, '$.inputs')) AS name FROM ("  # noqa: S608  # quoted
+        f"SELECT data FROM run_contexts WHERE {rows} AND contains(data, '\"inputs\"') {latest}))",
+    )
+    queries = (f"SELECT DISTINCT name FROM {source} ORDER BY 1" for source in sources)  # noqa: S608
+    return [[name for (name,) in run(f"{query} LIMIT {METRICS_MAX}")] for query in queries]
 
 
 @router.post(
@@ -77,7 +97,11 @@ async def find_metrics(request: Request) -> Reply[ReportedMetrics]:
 async def compare_selection(request: Request) -> Reply[SelectedRuns]:
     """List the runs in a part of a chart, and rank how they differ from the chart's other runs."""
     body = await read_model(request, SelectionRequest)
-    compare = partial(selected_runs, *await _prepare(request, body), body.selection)
+    from app.features.explore.packages import read_packages  # these need NumPy and code archives
+    from app.features.explore.selection import selected_runs
+
+    packages = partial(read_packages, services_of(request).context, asyncio.get_running_loop())
+    compare = partial(selected_runs, *await _prepare(request, body), body.selection, packages)
     return answer(await run_in_own_thread(compare))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated, Any, NotRequired
 
 from pydantic import Field, FiniteFloat
 
@@ -62,9 +62,11 @@ class RunChart(ResponseModel):
 
 
 class ReportedMetrics(ResponseModel):
-    """The names of the metrics that a view's runs have reported, in alphabetical order."""
+    """The names of the metrics, text outputs and inputs of a view's runs, in alphabetical order."""
 
     metrics: list[str]
+    outputs: NotRequired[list[str]]
+    inputs: NotRequired[list[str]]
 
 
 class SelectedRun(ResponseModel):
@@ -79,12 +81,17 @@ class SelectedRun(ResponseModel):
 
 
 class SelectionDifference(ResponseModel):
-    """A statement, and the shares of the selected and of the other runs for which it is true."""
+    """A statement, and the shares of the selected and of the other runs for which it is true.
+
+    Unless it says which jobs were selected, the others are the runs of the same jobs.
+    """
 
     name: str
     text: str
     selected: float
     others: float
+    same_runs: NotRequired[list[str]]
+    """Further statements that are true for nearly the same runs."""
 
 
 class SelectedRuns(ResponseModel):

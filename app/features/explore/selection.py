@@ -7,78 +7,44 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-import orjson
+import numpy as np
 
-from analytics.charts.aggregation import RunSql, in_natural_order
+from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
-from analytics.charts.units import format_cell
-from analytics.charts.view_sql import (
-    NO_GROUP,
-    grouping_of,
-    grouping_sql,
-    literals,
-    measure_of,
-    points_sql,
-    recorded_since,
-)
-from analytics.stats.differences import Difference, Properties, candidates, rank
+from analytics.charts.view_sql import grouping_of, literals, points_sql
+from analytics.stats.differences import SIZE_MIN, Comparison, Lead
 from app.api.problems import invalid
+from app.features.explore.properties import (
+    DATE,
+    DAY_OF_MONTH,
+    PackageReader,
+    describe,
+    properties_of_jobs,
+    properties_of_runs,
+    property_of,
+)
+from app.features.explore.sample import Sample, read_sample
 from app.features.explore.schemas import RunSelection, SelectedRuns
-from engine.core.clock import MINUTE_US
-from engine.model.run_view import GROUPINGS, MEASURES, METRIC, RunView, is_tally
+from engine.model.run_view import GROUPINGS, RunView, is_tally
 
 RUNS_LISTED: Final = 100
-SAMPLE_RUNS: Final = 1_000
-"""About how many runs of each side are compared."""
-DIFFERENCES_MAX: Final = 8
-NEIGHBOR: Final = "neighbor:"
-_NUMBERS: Final = ("duration", "lateness", "attempts", "cpu", "memory")
+SAME_RUNS_MAX: Final = 6
+"""The most statements of a lead besides its first."""
 _LISTED: Final = ("id", "job", "status", "completed_at", "value", "cause")
-_PROPERTIES: Final = """
-SELECT is_selected, properties, metrics, inputs FROM sampled
-LEFT JOIN (
-  SELECT execution_id AS id, json_group_object(name, value)::VARCHAR AS metrics FROM run_metrics
-  WHERE {days} AND execution_id IN (SELECT id FROM sampled) GROUP BY 1
-) USING (id)
-LEFT JOIN (
-  SELECT execution_id AS id, json_group_object(key, left(atom ->> '$', 200))::VARCHAR AS inputs
-  FROM (FROM run_contexts WHERE {days} AND execution_id IN (SELECT id FROM sampled)),
-    json_each(data, '$.inputs')
-  GROUP BY 1  -- a sensitive input is an object, which has no atom
-) USING (id)
-ORDER BY id
-"""
-# A slow run would meet more jobs merely by being slow, so each counts with its job's usual length.
-_NEIGHBORS: Final = """
-SELECT other.job, count(DISTINCT own.id) FILTER (is_selected),
-  count(DISTINCT own.id) FILTER (NOT is_selected)
-FROM (
-  SELECT job_id, job, epoch_us(started_at) AS start_us, epoch_us(completed_at) AS end_us, {slots}
-  FROM runs WHERE {days} AND is_run
-) AS other JOIN (
-  SELECT *, {slots} FROM (
-    SELECT id, job_id, is_selected, epoch_us(started_at) AS start_us,
-      start_us + (1000 * quantile_cont(duration_ms, 0.25) OVER (PARTITION BY job_id))::BIGINT
-        AS end_us
-    FROM sampled
-  )
-) AS own USING (slot)
-WHERE other.job_id <> own.job_id AND other.start_us <= own.end_us AND own.start_us < other.end_us
-GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 10000
-"""
-_SLOT_US: Final = 10 * MINUTE_US
-_SLOTS: Final = f"unnest(generate_series(start_us // {_SLOT_US}, end_us // {_SLOT_US})) AS slot"
 
 
 def selected_runs(
-    run: RunSql, view: RunView, period: Period, selection: RunSelection
+    run: RunSql,
+    view: RunView,
+    period: Period,
+    selection: RunSelection,
+    read_packages: PackageReader,
 ) -> SelectedRuns:
     """List and compare the selected runs of a view that names its jobs by their IDs."""
     conditions = [*_conditions(view, selection)]
     if view.measure in ("failures", "failure_rate"):  # they are compared with all other runs
         conditions.append("is_failure")
     is_selected = " AND ".join(conditions) or "true"
-    names = [*GROUPINGS, *_NUMBERS]
     implied = _implied(view, selection)
     measure = "runs" if is_tally(view.measure) else view.measure
     view = view.model_copy(update={"previous": False, "measure": measure})
@@ -99,38 +65,52 @@ def selected_runs(
     )
     if not 1 < total < everything:
         return result
-    values = (
-        f"'{name}': {MEASURES[name].sql if name in MEASURES else grouping_sql(name)}"
-        for name in names
-    )
-    columns = "job_id, started_at, duration_ms", f"{{{', '.join(values)}}} AS properties"
-    one_in = (-(-count // SAMPLE_RUNS) for count in (total, everything - total))
-    sampled = (
-        f"WITH sampled AS MATERIALIZED (SELECT *, {is_selected} AS is_selected "
-        f"FROM ({points_sql(view, period, *columns)}) "
-        f"WHERE hash(id) % if(is_selected, {', '.join(map(str, one_in))}) = 0)"
-    )
-    days = recorded_since(period.since_us)
-    rows = run(sampled + _PROPERTIES.format(days=days))
-    own, rest = ([_properties(row) for row in rows if row[0] is side] for side in (True, False))
-    statements = [
-        difference
-        for difference in candidates(own, rest)
-        if difference.name not in implied
-        and (difference.name, *difference.values) != ("cause", NO_GROUP)
-    ]
-    for job, *counts in run(sampled + _NEIGHBORS.format(days=days, slots=_SLOTS)):
-        statements.append(Difference(NEIGHBOR + job, "is", ("running at the same time",), *counts))
+    sample = read_sample(run, view, period, is_selected, total, everything - total)
+    leads = _leads_within_jobs(sample, implied, read_packages)
+    named = {difference.name for lead in leads for difference in lead}
+    if "job" not in implied:
+        leads += [lead for lead in _lead_among_jobs(sample, implied) if lead[0].name not in named]
     result["differences"] = [
         {
-            "name": difference.name,
-            "text": _describe(difference),
-            "selected": difference.selected / len(own),
-            "others": difference.others / len(rest),
+            "name": first.name,
+            "text": describe(first),
+            "selected": first.selected,
+            "others": first.others,
+            "same_runs": [*map(describe, rest[:SAME_RUNS_MAX])],
         }
-        for difference in rank(statements, len(own), len(rest))[:DIFFERENCES_MAX]
+        for first, *rest in sorted(leads, key=lambda lead: -max(each.score for each in lead))
     ]
     return result
+
+
+def _lead_among_jobs(sample: Sample, implied: set[str]) -> list[Lead]:
+    """Return which jobs were selected, in one lead: what else sets them apart follows from it."""
+    runs = sample.uniform
+    is_selected = np.array([run.is_selected for run in runs], dtype=bool)
+    if len({run.job_id for run in runs}) == 1 or is_selected.all() or not is_selected.any():
+        return []
+    comparison = Comparison(is_selected, np.zeros(len(runs), dtype=np.int64))
+    properties = [each for each in properties_of_jobs(runs) if each.name not in implied]
+    return [[best] for best in comparison.differences(properties, SIZE_MIN)[:1]]
+
+
+def _leads_within_jobs(
+    sample: Sample, implied: set[str], read_packages: PackageReader
+) -> list[Lead]:
+    """Return how selected runs differ from the other runs of their own jobs."""
+    if not (runs := sample.paired):
+        return []
+    is_selected = np.array([run.is_selected for run in runs])
+    comparison = Comparison(
+        is_selected, np.unique([run.job_id for run in runs], return_inverse=True)[1]
+    )
+    properties = properties_of_runs(sample, comparison, read_packages)
+    # A lead must matter for the whole selection, including jobs of which all runs are selected.
+    compared_share = is_selected.sum() / sum(run.is_selected for run in sample.uniform)
+    differences = comparison.differences(
+        [each for each in properties if each.name not in implied], SIZE_MIN / compared_share
+    )
+    return comparison.leads(differences)
 
 
 def _times(selection: RunSelection) -> list[datetime]:
@@ -170,28 +150,11 @@ def _implied(view: RunView, selection: RunSelection) -> set[str]:
     reasons = (
         (view.measure, selection.value),
         (view.against, selection.against),
-        (grouping_of(view), selection.groups or selection.except_groups),
+        (property_of(grouping_of(view)), selection.groups or selection.except_groups),
+        (DATE, times or selection.weeks),
+        (DAY_OF_MONTH, times or selection.weeks),
         ("hour", selection.hours or span < timedelta(hours=23)),
         ("weekday", span < timedelta(days=6)),
         ("status", view.measure in ("failures", "failure_rate")),
     )
     return {name for name, reason in reasons if reason}
-
-
-def _properties(row: Sequence[Any]) -> Properties:
-    _, properties, metrics, inputs = row
-    for prefix, document in ((METRIC, metrics), ("input ", inputs)):
-        properties |= {
-            prefix + name: value for name, value in orjson.loads(document or "{}").items()
-        }
-    return dict(properties)
-
-
-def _describe(difference: Difference) -> str:
-    name, (first, *_) = difference.name.removeprefix(NEIGHBOR), difference.values
-    if isinstance(first, str):
-        texts = in_natural_order(map(str, difference.values), name)
-        return f"{name} {difference.relation} {' or '.join(texts)}"
-    measure = measure_of(name)
-    unit = measure.unit if name in MEASURES else "exact"
-    return f"{measure.title} {difference.relation} {format_cell(first, unit)}"

@@ -97,8 +97,12 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         if any(draft.kind == "rule" and "attach" in draft.body for draft in self.save):
             return 7, "the field attach of a rule"
         reports = (draft.body for draft in self.save if draft.kind == "report")
-        if any("file" in part for body in reports for part in body.get("queries", ())):
+        tiles = [part for body in reports for part in body.get("queries", ())]
+        if any("file" in tile for tile in tiles):
             return 7, "a report that shows a job's file"
+        groupings = ((tile.get("view") or {}).get("by", "") for tile in tiles)
+        if any(grouping.startswith(("output:", "input:")) for grouping in groupings):
+            return 7, "a chart that groups runs by an output or input"
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"

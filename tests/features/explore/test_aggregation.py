@@ -89,6 +89,19 @@ def test_series_and_bands(history, period):
     )
 
 
+@pytest.mark.parametrize(("jobs", "joins_runs"), [(1, True), (2, False)])
+def test_a_line_joins_the_runs_of_one_nightly_job(history, jobs, joins_runs):
+    period = period_of("2026-12-01", "2027-01-01")
+    runs = random_runs(np.random.default_rng(1), 31, period.since_us, period.until_us, jobs)
+    runs["completed_at"] = pd.date_range("2026-12-01 02:00", periods=31)
+    chart = draw(history.fill(executions=runs), period)
+    assert chart.joins_runs == joins_runs
+    if joins_runs:
+        assert chart.title == "Duration of each run"
+        assert chart.series == {"each run": tuple(runs.duration_ms)}
+        assert set(chart.labels) == {at for dots in chart.dots for at in dots.x}
+
+
 def test_the_previous_period_is_drawn_and_counted_even_if_this_one_has_no_runs(history):
     _, before = generate(history, PERIODS[0])
     history.fill(executions=before.drop(columns=["start", "end"]))
@@ -166,7 +179,10 @@ def test_no_group_is_dropped_and_a_point_selects_its_runs(history, view):
     *_, row = chart.series.values()
     largest = max(filter(None, row))
     selection = RunSelection(**cell_selection(chart, [-1], [row.index(largest)]))
-    assert selected_runs(history.run, RunView(**view), PERIODS[0], selection)["total"] == largest
+    assert (
+        selected_runs(history.run, RunView(**view), PERIODS[0], selection, dict.fromkeys)["total"]
+        == largest
+    )
 
 
 @pytest.mark.parametrize("view", [{}, {"kind": "scatter", "against": "lateness"}])
@@ -174,7 +190,9 @@ def test_a_dot_selects_its_run(history, view):
     runs, _ = generate(history, PERIODS[0], count=100)
     chart = draw(history, PERIODS[0], **view)
     selection = RunSelection(**dot_selection(chart, 0, 7))
-    (run,) = selected_runs(history.run, RunView(**view), PERIODS[0], selection)["runs"]
+    (run,) = selected_runs(history.run, RunView(**view), PERIODS[0], selection, dict.fromkeys)[
+        "runs"
+    ]
     assert runs.set_index("id").duration_ms[run["id"]] == chart.dots[0].y[7]
 
 
