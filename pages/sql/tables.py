@@ -11,7 +11,7 @@ from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
 
-MAIN_TABLES: Final = ("runs", "jobs", "named_runs", "run_metrics", "anomalies", "costs", "work")
+MAIN_TABLES: Final = ("runs", "jobs", "named_runs", "metric_values", "anomalies", "costs", "work")
 """These are listed first, and the others in alphabetical order."""
 
 

@@ -46,7 +46,7 @@ class ChartHistory:
         for name, table in (EXPORTED | COMPUTED).items():
             columns = ", ".join(f'"{column.name}" {column.type}' for column in table.columns)
             self._db.execute(f"CREATE TABLE {name} ({columns})")
-        for name in ("runs", "named_runs", "anomalies"):
+        for name in ("runs", "named_runs", "run_results", "metric_values", "anomalies"):
             self._db.execute(f"CREATE VIEW {name} AS {VIEWS[name].definition}")
 
     def fill(self, **frames):
@@ -55,6 +55,9 @@ class ChartHistory:
             self._db.register("frame", frame)
             self._db.execute(f"TRUNCATE {name}; INSERT INTO {name} BY NAME FROM frame")
         return self
+
+    def frame(self, sql):
+        return self._db.sql(sql).to_arrow_table().to_pandas()
 
     def run(self, sql):
         return orjson.loads(encode(self._db.sql(sql).to_arrow_table(), "json"))

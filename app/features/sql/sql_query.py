@@ -155,7 +155,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
 
 def notice_of(services: Services, result: SqlQueryResult) -> str:
     """Return a warning if older runs have left the nodes, or if some days lack a file."""
-    tables_of_runs = {"executions", "runs", "named_runs", "step_runs", "costs"}
+    tables_of_runs = {"executions", "runs", "named_runs", "run_results", "step_runs", "costs"}
     reads_runs = not tables_of_runs.isdisjoint(result.tables)
     window = window_notice(services.history) if reads_runs else ""
     return "; ".join(filter(None, (window, *result.notices)))

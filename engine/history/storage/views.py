@@ -6,6 +6,7 @@ from dataclasses import asdict
 from typing import Final, NamedTuple
 
 from engine.history.storage.schema import (
+    ATTEMPT_REPORTS,
     ATTEMPTS,
     DAY,
     EXECUTIONS,
@@ -13,6 +14,7 @@ from engine.history.storage.schema import (
     JOB_VERSIONS,
     JOBS,
     RUN_CONTEXTS,
+    RUN_METRICS,
     STEPS,
     STORED,
     TIMESTAMPTZ,
@@ -111,6 +113,25 @@ NAMED_RUNS: Final = Table(
     "The rows and columns of runs, in which a renamed job has its present name throughout",
     RUNS.columns,
 )
+RUN_RESULTS: Final = Table(
+    "run_results",
+    "The rows and columns of named_runs, with what each run reported",
+    (
+        *RUNS.columns,
+        Column("metrics", "JSON", "The run's metrics, as an object of numbers"),
+        Column("outputs", "JSON", "The outputs of its last attempt, as an object of strings"),
+    ),
+)
+METRIC_VALUES: Final = Table(
+    "metric_values",
+    "One row per metric of a run or step, with the job's present name and a time with a zone",
+    (
+        *_columns_of(RUN_METRICS, "execution_id"),
+        *_JOB,
+        *_columns_of(RUN_METRICS, "status", "scheduled_time", "name", "value"),
+        DAY,
+    ),
+)
 WORK: Final = Table(
     "work",
     "One row per finished fire time, manual start or event, with its outcome after all repeats",
@@ -150,17 +171,28 @@ ANOMALIES: Final = Table(
 )
 
 
-def _run_views(rows: str) -> tuple[View, View]:
-    """Return the views `runs` and `named_runs` over some of the runs."""
-    named = sql("named_runs").replace("{source}", rows)
-    return _view(RUNS, rows, EXECUTIONS), _view(NAMED_RUNS, f"({named})", EXECUTIONS, JOB_VERSIONS)
+def _named(rows: str) -> str:
+    """Return rows with the present names of their jobs."""
+    return f"({sql('named_runs').replace('{source}', rows)})"
 
 
+def _run_views(rows: str) -> tuple[View, ...]:
+    """Return the views `runs`, `named_runs` and `run_results` over some of the runs."""
+    results = f"({sql('run_results').replace('{source}', _named(rows))})"
+    return (
+        _view(RUNS, rows, EXECUTIONS),
+        _view(NAMED_RUNS, _named(rows), EXECUTIONS, JOB_VERSIONS),
+        _view(RUN_RESULTS, results, EXECUTIONS, JOB_VERSIONS, RUN_METRICS, ATTEMPT_REPORTS),
+    )
+
+
+_METRICS: Final = "(SELECT *, namespace || '/' || job_name AS job FROM run_metrics)"
 VIEWS: Final = {
     view.table.name: view
     for view in (
         *_run_views(expand("{runs}")),
         _view(STEP_RUNS, expand("{all_runs} WHERE contains(job_id, '.')"), EXECUTIONS),
+        _view(METRIC_VALUES, _named(_METRICS), RUN_METRICS, JOB_VERSIONS),
         _view(WORK, f"({sql('published_work')})", EXECUTIONS, RUN_CONTEXTS, WORKFLOW_RECORDS),
         _view(ANOMALIES, f"({sql('anomalies')})", FINDINGS),
         View(STEPS, (ATTEMPTS,), sql(STEPS.name)),
