@@ -8,6 +8,7 @@ from typing import Final
 
 import numpy as np
 from msgspec import structs
+from numpy.typing import NDArray
 
 from analytics.advice.claims import Cause, Claim, Selection
 from analytics.advice.job_history import DAY_S, JobHistory
@@ -31,6 +32,46 @@ _CELLS: Final = (100, 30)
 
 
 def claim_chart(claim: Claim) -> Chart:
+    """Chart what a claim's sentence begins with: the durations of runs, or their failure rate."""
+    is_about_failures = claim.effects and claim.effects[0].measure == "failures"
+    return _failure_chart(claim) if is_about_failures else _duration_chart(claim)
+
+
+def _failure_chart(claim: Claim) -> Chart:
+    """Chart the failure rate of the affected runs and the others, by hour if that is the cause."""
+    condition, (affected, rest) = claim.evidence.condition, claim.evidence.groups
+    labels: tuple[str, ...] = (condition, "other runs")
+    rates: list[tuple[float | None, ...]] = [
+        (affected.failed / affected.runs, None),
+        (None, rest.failed / rest.runs),
+    ]
+    x_title = ""
+    if claim.cause is Cause.HOUR:
+        ((history, compared, is_affected),) = claim.evidence.selections
+        hours, failed = history.times_s // 3_600, history.runs.failed
+        seen = np.unique(hours[compared])
+        labels = tuple(f"{hour:02.0f}:00" for hour in seen)
+        rates = [
+            tuple(_share(failed[compared & group & (hours == hour)]) for hour in seen)
+            for group in (is_affected, ~is_affected)
+        ]
+        x_title = f"Hour of the day, {history.runs.timezone}"
+    return Chart(
+        title="Failure rate",
+        shape="bars",
+        unit="share",
+        labels=labels,
+        series=dict(zip((condition, "other runs"), rates, strict=True)),
+        tones=("bad", "calm"),
+        x_title=x_title,
+    )
+
+
+def _share(is_counted: NDArray[np.bool_]) -> float | None:
+    return float(is_counted.mean()) if len(is_counted) else None
+
+
+def _duration_chart(claim: Claim) -> Chart:
     """Chart a claim's runs by time of day with the competing job, or by date for an edit."""
     history, evidence = claim.history, claim.evidence
     cycle_s = 0 if claim.cause is Cause.EDIT else _cycle_s(history)

@@ -20,18 +20,16 @@ def evidence_chart(row: types.RankedRecommendation) -> Chart | None:
 
 
 def _attempts_chart(change: types.RecommendedRetries) -> Chart:
-    """Chart how many runs failed at their first attempt, and the results of each retry."""
-    retries = change["attempts"]
-    first = {"attempt": retries[0]["attempt"] - 1, "tried": retries[0]["tried"], "cured": 0}
-    attempts = [first, *retries]
+    """Chart the share of the runs that each retry recovers."""
+    retries = [row for row in change["attempts"] if row["tried"]]
     return Chart(
-        title="Retried runs",
+        title="Success rate of each retry",
         shape="bars",
-        unit="count",
-        labels=tuple(f"Attempt {row['attempt']}" for row in attempts),
-        series={
-            "succeeded": tuple(row["cured"] for row in attempts),
-            "failed": tuple(row["tried"] - row["cured"] for row in attempts),
-        },
-        tones=("good", "bad"),
+        unit="share",
+        labels=tuple(
+            f"Attempt {row['attempt']}: {row['cured']:,} of {row['tried']:,}" for row in retries
+        ),
+        series={"succeeded": tuple(row["cured"] / row["tried"] for row in retries)},
+        tones=("good",),
+        note="Only runs whose earlier attempts failed are counted.",
     )

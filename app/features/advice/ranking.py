@@ -134,9 +134,9 @@ def _current(
         if (move := next(allowed_moves(services, job, result), None)) is None:
             return None
         row |= {"title": move.title, "change": {"schedule": move.schedule}}
-        row["chart"] = row["chart"] | {
-            "annotations": [*row["chart"].get("annotations", ()), *move.marks]
-        }
+        if row["chart"].get("axis") == "time":  # a chart of failure rates has no place for times
+            marks = [*row["chart"].get("annotations", ()), *move.marks]
+            row["chart"] = row["chart"] | {"annotations": marks}
         row["schedule"] = document["schedule"] | {
             "current": job.spec.schedule,
             "suggested": move.schedule,

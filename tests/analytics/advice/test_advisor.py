@@ -11,6 +11,7 @@ from analytics.advice.advisor import recommend
 from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend_insights
 from analytics.advice.preview import what_if
 from analytics.advice.retry import suggest_retry
+from analytics.advice.run_charts import claim_chart
 from analytics.advice.slots import score_slots
 from analytics.demo import facts
 from engine.model.jobs.job import RetryPolicy
@@ -48,6 +49,14 @@ def test_a_nightly_job_is_moved_away_from_the_job_that_slows_it():
     assert found.reason.endswith(f"as long when reindex is running, on {BUSY.sum()} of 90 runs")
     assert (found.title, found.moves[0].backtest) == ("run at 03:00 instead of 02:00", None)
     assert found.prediction.gain.time_ms == pytest.approx(BUSY.sum() / 3 * 21 * 60_000, rel=0.1)
+
+
+def test_a_claim_about_failures_is_charted_as_failure_rates():
+    runs = runs_at([2, 8, 14], failing=np.array([0.4, 0.01, 0.01]))
+    claim = advice(history_of("feed", "0 2,8,14 * * *", runs))["feed"].claim
+    chart, (affected, _) = claim_chart(claim), claim.evidence.groups
+    assert (chart.unit, chart.labels) == ("share", ("02:00", "08:00", "14:00"))
+    assert chart.series[claim.evidence.condition] == (affected.failed / affected.runs, None, None)
 
 
 @pytest.mark.parametrize("late_s", [-2, 35 * 60])
