@@ -115,7 +115,7 @@ class Aggregator:
             rows = self._values("time::VARCHAR AS time")
             rows = [(at.replace(" ", "T"), *rest) for at, *rest in rows]
             labels = sorted({row[0] for row in rows})
-            return self._chart("line", labels, rows, name="each run", joins_runs=True, **fields)
+            return self._chart("line", labels, rows, joins_runs=True, **fields)
         runs_per_group = self.count // max(1, len(self.groups))
         least = 16 if has_dots else 100  # without dots, long intervals would hide a short outage
         wanted = runs_per_group if is_total else runs_per_group // 5

@@ -98,7 +98,8 @@ def plot(chart: Chart, height: int = 260) -> Figure:
     frame["yaxis"] |= (
         _log_axis(y_size) if chart.is_logarithmic else _value_axis(largest, chart.unit)
     )
-    if chart.bands and chart.dots and largest and not chart.is_logarithmic:
+    has_runs = chart.joins_runs or (chart.bands and chart.dots)
+    if has_runs and largest and not chart.is_logarithmic:
         # After a volatile period, a detector's band is so wide that it would flatten the runs.
         frame["yaxis"]["autorangeoptions"] = {"clipmax": 1.5 * largest / y_size}
     if chart.annotations:  # they have a strip of their own
@@ -183,6 +184,8 @@ def _series(chart: Chart, index: int) -> Figure:
         # A click must reach the dot under the line, which opens the run.
         "hoverinfo": "skip" if chart.joins_runs and not is_faint else "text",
     }
+    if not chart.is_in_legend(name):
+        trace["showlegend"] = False
     if chart.shape == "grouped_bars" or (chart.shape == "bars" and not is_faint):
         # The outline keeps a bar visible that is less than a pixel high.
         trace["marker"]["line"] = {"color": color, "width": [1 if value else 0 for value in values]}

@@ -126,6 +126,11 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         alike = sum(other.kind == event.kind for other in self.annotations)
         return not self.marks_only and alike <= SHADED_MAX
 
+    def is_in_legend(self, series: str) -> bool:
+        """Return whether a series needs a name. The only line through the runs does not."""
+        is_group = any(dots.name == series for dots in self.dots)
+        return not self.joins_runs or is_group or series in self.faint
+
     def series_colors(self) -> tuple[str, ...]:
         """Return the color of each series, as `#RRGGBB`."""
         from analytics.charts.colors import TONES  # every node loads this module at start-up

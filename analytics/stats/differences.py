@@ -143,7 +143,7 @@ class Comparison:
 
     def _measured(self, name: str, family: Family, statement: Statement) -> Difference:
         selected = float(statement.runs[self.is_selected].mean())
-        others = min(1.0, max(0.0, selected - float(self.weights @ statement.runs)))
+        others = abs(round(selected - float(self.weights @ statement.runs), 12))  # not -0 or 1e-16
         return Difference(name, family, statement, selected, others)
 
     def _best(self, largest: list[Difference], chance_max: float, size_min: float) -> Lead:

@@ -177,7 +177,9 @@ class _Plot:
             zip(chart.series, chart.series_colors(), strict=True)
         ):
             is_faint, spans = name in chart.faint, self._spans[slot]
-            color = self._legend[name] = _color(hex_color, 0.5 if is_faint else 1)
+            color = _color(hex_color, 0.5 if is_faint else 1)
+            if chart.is_in_legend(name):
+                self._legend[name] = color
             bases = [(self._xs[index], self._y(base)) for index, (base, _) in spans.items()]
             tops = [(self._xs[index], self._y(top)) for index, (_, top) in spans.items()]
             if is_grouped or (chart.shape == "bars" and not is_faint):

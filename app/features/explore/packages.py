@@ -24,7 +24,10 @@ def read_packages(
     fetches = {code: asyncio.run_coroutine_threadsafe(_fetch(node, code), loop) for code in codes}
     packages = {}
     for code, fetch in fetches.items():
-        with suppress(Refusal, NotReady), open_archive(fetch.result()) as archive:
+        with (
+            suppress(Refusal, NotReady, FileNotFoundError),
+            open_archive(fetch.result()) as archive,
+        ):
             packages[code] = packages_of(archive)
     return packages
 

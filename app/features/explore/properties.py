@@ -52,7 +52,6 @@ def properties_of_jobs(runs: Sequence[SampledRun]) -> Iterator[Property]:
     yield _grouping(runs, "job", Family.JOB)
     yield _grouping(runs, "namespace", Family.SETTING)
     yield _grouping(runs, "host", Family.SETTING)
-    yield _grouping(runs, "cause", Family.RESULT)
 
 
 def properties_of_runs(

@@ -69,7 +69,7 @@ def selected_runs(
     leads = _leads_within_jobs(sample, implied, read_packages)
     named = {difference.name for lead in leads for difference in lead}
     if "job" not in implied:
-        leads += [lead for lead in _lead_among_jobs(sample, implied) if lead[0].name not in named]
+        leads += _lead_among_jobs(sample, implied | named)
     result["differences"] = [
         {
             "name": first.name,

@@ -98,7 +98,7 @@ def test_a_line_joins_the_runs_of_one_nightly_job(history, jobs, joins_runs):
     assert chart.joins_runs == joins_runs
     if joins_runs:
         assert chart.title == "Duration of each run"
-        assert chart.series == {"each run": tuple(runs.duration_ms)}
+        assert chart.series == {"median": tuple(runs.duration_ms)}
         assert set(chart.labels) == {at for dots in chart.dots for at in dots.x}
 
 
