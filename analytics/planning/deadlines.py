@@ -40,7 +40,8 @@ def within_deadlines(night: Night) -> tuple[Night, list[str]]:
                     f"{job.name} cannot start early enough for the deadline "
                     f"{' and '.join(sorted(names[job.name]))}."
                 )
-        latest_starts[~is_met] = np.inf  # its upstream cannot save these nights
+        if not job.is_follower:  # whose present start is no limit, because it moves too
+            latest_starts[~is_met] = np.inf  # its upstream cannot save these nights
         for run, starts in enumerate(latest_starts):
             for name, index in awaited_runs(job, run, jobs):
                 latest_ends[name][index] = np.minimum(latest_ends[name][index], starts)

@@ -24,6 +24,8 @@ class NightJob(Struct, frozen=True, kw_only=True):
         deadlines: by name, the time by which each run must have ended.
         is_observed: whether its runs repeat the past week exactly, as those of steps do. Then
             `durations` and `demands` have one value for each run.
+        workflow: the job as whose step it runs. Its `starts` then count from that job's `fires`.
+        is_follower: whether it has the fire times of its latest upstream job, wherever that moves.
         is_ordered: whether it keeps its place before and after the other such jobs.
         has_runs: whether its durations were measured.
         clock_shifts: how much later daylight saving makes it fire, in each week of the next year.
@@ -42,6 +44,8 @@ class NightJob(Struct, frozen=True, kw_only=True):
     upstream: tuple[str, ...] = ()
     deadlines: dict[str, list[int]] = {}
     is_observed: bool = False
+    workflow: str = ""
+    is_follower: bool = False
     is_ordered: bool = True
     has_runs: bool = True
     clock_shifts: tuple[int, ...] = ()
@@ -54,11 +58,13 @@ class Night(Struct, frozen=True, kw_only=True):
     Attributes:
         others: further jobs, which matter only for their place in the order.
         reorder: whether a job may start before the end of one that it now follows.
+        has_finish_time: whether the jobs' deadlines say how late the night may end.
     """
 
     jobs: list[NightJob]
     others: list[NightJob] = []
     reorder: bool = False
+    has_finish_time: bool = False
     permits: dict[str, int] = {}
     peak: float | None = None
     seconds: float = 12.0
@@ -76,8 +82,8 @@ class Replay(Struct, frozen=True, kw_only=True):
 
     Attributes:
         peaks: for each machine, its peak in each night.
-        ends: for each night, when the last job ended that may move. Of several runs on one day,
-            only that nearest to the busiest time counts.
+        ends: for each night, when the last job ended that may move, or follows one. Of several
+            runs on one day, only that nearest to the busiest time counts.
         deadlines: for each deadline, the share of nights in which it was met.
         runs: the runs of each night of the latest week.
     """
@@ -97,7 +103,7 @@ class NightPlan(Struct, frozen=True, kw_only=True):
         is_held_by_order: whether the order ruled out some start times.
         reversed: the first pairs of a job and one that no longer follows it, of `reversed_total`.
         nights_above: the replayed nights in which the plan exceeds the requested peak.
-        peak: the sum of the machines' expected peaks. No plan's is below `bound`.
+        peak: the sum of the machines' expected peaks. No plan that ends as early is below `bound`.
     """
 
     before: Replay

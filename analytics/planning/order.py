@@ -223,12 +223,16 @@ def _waits(jobs: Sequence[NightJob], lengths: Floats) -> Floats:
 
 
 def _tails(jobs: Sequence[NightJob], lengths: Floats) -> Floats:
-    """Return how long the dependents of each movable job take, because its delay is theirs too."""
+    """Return how long the dependents of each movable job take, because its delay is theirs too.
+
+    Followers have no place of their own in the order, so they always count.
+    """
     tails = dict.fromkeys((job.name for job in jobs), 0.0)
     for job, length in zip(reversed(jobs), lengths[::-1], strict=True):
         for name in job.upstream:
             tails[name] = max(tails[name], length + tails[job.name])
-    return np.array([tails[job.name] if job.delays else 0.0 for job in jobs])
+    followed = {name for job in jobs if job.is_follower for name in job.upstream}
+    return np.array([tails[job.name] * bool(job.delays or job.name in followed) for job in jobs])
 
 
 def _elapsed(time: Floats, skipped: Floats) -> Floats:

@@ -24,7 +24,7 @@ def place(problem: Problem, start: list[int] | None = None) -> list[int]:
     if problem.order and not start:
         return min((place(problem, plan) for plan in _ordered_starts(problem)), key=problem.score)
     plan, loads = [*(start or problem.latest_plan())], problem.loads(start)
-    plans, order = [start] if start else [], _order(problem)
+    plans, order = [start] if start else [], placement_order(problem)
     while len(plans) < ROUNDS and plans[-2:] != [plan, plan]:
         _place_each(problem, order, plan, loads, is_placed=bool(plans))
         plans.append([*plan])
@@ -42,7 +42,7 @@ def _ordered_starts(problem: Problem) -> list[list[int]]:
     Tasks that spread out would leave no room for those after them. Each is therefore placed as
     early as a limit allows, and the lowest limit that all of them fit under is found by bisection.
     """
-    latest, order = problem.latest_plan(), _order(problem)
+    latest, order = problem.latest_plan(), placement_order(problem)
 
     def packed(peaks: dict[str, float]) -> tuple[list[int], list[str]]:
         limited, plan = replace(problem, limits={**peaks, **problem.limits}), [*latest]
@@ -68,7 +68,7 @@ def _without_needless_moves(problem: Problem, plan: list[int]) -> list[int]:
     """Give each task its cheapest option, if that raises no peak and exceeds no limit."""
     loads, followers = problem.loads(plan), problem.followers()
     limits = {**problem.peaks(plan), **problem.limits}
-    order = _order(problem) if problem.order else problem.movable
+    order = placement_order(problem) if problem.order else problem.movable
     for index in [*reversed(order), *order] if problem.order else order:
         task = problem.tasks[index]
         task.add_to(loads, plan[index], -1)
@@ -99,7 +99,7 @@ def _place_each(
         task.add_to(loads, plan[index])
 
 
-def _order(problem: Problem) -> list[int]:
+def placement_order(problem: Problem) -> list[int]:
     """Return the movable tasks: chains from their beginning, and then the largest first.
 
     If they keep their present order, that comes before both.

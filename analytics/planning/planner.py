@@ -6,17 +6,18 @@ from collections.abc import Iterator
 from itertools import islice
 from math import inf
 from pathlib import Path
-from statistics import fmean
 from typing import Final
 
 from msgspec.structs import replace
 
 from analytics.planning.deadlines import within_deadlines
-from analytics.planning.model import MOVES_COST, SEMAPHORE, NightModel
+from analytics.planning.ending import with_earliest_end
+from analytics.planning.footprints import SEMAPHORE
+from analytics.planning.model import MOVES_COST, NightModel
 from analytics.planning.night import Night, NightPlan, Replay
 from analytics.planning.order import Order, within_order
 from analytics.planning.problem import TOLERANCE
-from analytics.planning.replay import DAY, replay
+from analytics.planning.replay import DAY, replay, usual_peak
 from analytics.planning.solver import solve
 
 SLOW_QUANTILES: Final = (0.9, 0.95, 1.0)
@@ -108,7 +109,7 @@ def _solve(night: Night, modelled: Night, unchanged: NightPlan, quantile: float)
     if conflicts := unchanged.queued and _order_conflicts(modelled):
         return replace(unchanged, conflicts=conflicts)
     model = NightModel(modelled, quantile)
-    problem = model.problem
+    problem = with_earliest_end(night, model)
     plan, bound = solve(problem, night.seconds / (2 if problem.limits else 1))
     # Only a machine's limit can fail, because runs simply wait for a semaphore.
     if exceeded := [name for name in problem.exceeded(plan) if name in unchanged.before.peaks]:
@@ -117,11 +118,7 @@ def _solve(night: Night, modelled: Night, unchanged: NightPlan, quantile: float)
             f"{opening} {_describe_limit(modelled, name, unchanged)}." for name in exceeded
         ]
         return replace(unchanged, conflicts=conflicts)
-    delays = {
-        job.name: job.delays[option]
-        for job, option in zip(modelled.jobs, plan, strict=True)
-        if job.delays and (job.delays[option] or job.starts != job.fires)
-    }
+    delays = model.delays(plan)
     after, peaks = replay(night, delays), problem.peaks(plan)
     return replace(
         unchanged,
@@ -164,14 +161,9 @@ def _is_worthwhile(night: Night, plan: NightPlan) -> bool:
         return True
     if night.peak is None:
         return any(
-            0 < _usual_peak(after.peaks[machine]) <= (1 - GAIN_MIN) * _usual_peak(peaks)
+            0 < usual_peak(after.peaks[machine]) <= (1 - GAIN_MIN) * usual_peak(peaks)
             for machine, peaks in before.peaks.items()
         )
     first = min(job.fires[0] % DAY for job in night.jobs if job.delays)
     is_shorter = max(after.ends) - first <= (1 - GAIN_MIN) * (max(before.ends) - first)
     return _nights_above(night, before) > 0 or (is_shorter and not plan.nights_above)
-
-
-def _usual_peak(peaks: list[float]) -> float:
-    """Return the mean peak of the busiest day of the week."""
-    return max(fmean(peaks[day::7]) for day in range(7))

@@ -66,12 +66,23 @@ class TaskOrder(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Tasks, and the limits of some of their resources. `offsets` are added to the loads."""
+    """Tasks, and the limits of some of their resources.
+
+    Attributes:
+        offsets: what is added to the loads.
+        last_options: if given, the last option that each task may take.
+    """
 
     tasks: Sequence[Task]
     limits: Mapping[str, float] = field(default_factory=dict)
     offsets: Mapping[str, Floats] = field(default_factory=dict)
     order: TaskOrder | None = None
+    last_options: Sequence[int] = ()
+
+    def options(self, index: int) -> range:
+        """Return the options that a task may take, apart from the other tasks."""
+        count = self.last_options[index] + 1 if self.last_options else len(self.tasks[index].costs)
+        return range(count)
 
     @property
     def movable(self) -> list[int]:
@@ -88,7 +99,8 @@ class Problem:
 
     def latest_plan(self) -> list[int]:
         """Return each task's last option that leaves its followers one, or -1 if none does."""
-        plan, followers = [len(task.costs) - 1 for task in self.tasks], self.followers()
+        plan = [self.options(index)[-1] for index in range(len(self.tasks))]
+        followers = self.followers()
         previous = None
         while plan != previous and min(plan, default=0) >= 0:
             previous = [*plan]
@@ -98,14 +110,25 @@ class Problem:
                     break
         return plan
 
+    def earliest_plan(self, valid: Sequence[int]) -> list[int]:
+        """Return each task's first option, by moving those of a valid plan as far as they go."""
+        plan, followers, movable = [*valid], self.followers(), self.movable
+        previous = None
+        while plan != previous:
+            previous = [*plan]
+            for index in movable:
+                plan[index] = min(plan[index], self.allowed(index, plan, followers).start)
+        return plan
+
     def allowed(
         self, index: int, plan: Sequence[int], followers: Mapping[int, Mapping[int, Slots]]
     ) -> range:
         """Return the options that a task may take while the others keep theirs."""
-        task = self.tasks[index]
-        ordered = self.order.allowed(index, plan) if self.order else range(len(task.costs))
+        task, own = self.tasks[index], self.options(index)
+        ordered = self.order.allowed(index, plan) if self.order else own
         stops = (int((first <= plan[later]).sum()) for later, first in followers[index].items())
-        return range(max(ordered.start, task.first_option(plan)), min([ordered.stop, *stops]))
+        first = max(ordered.start, task.first_option(plan))
+        return range(first, min(own.stop, ordered.stop, *stops))
 
     def is_valid(self, plan: Sequence[int]) -> bool:
         """Return whether a plan keeps the tasks in their order."""

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from heapq import heapify, heappop, heappush
 from itertools import accumulate
-from statistics import mode
+from statistics import fmean, mode
 from typing import Final
 
 from analytics.planning.night import Night, NightJob, Replay, ReplayedRun
@@ -23,7 +23,7 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
     runs: list[list[ReplayedRun]] = [[] for _ in range(NIGHTS)]
     peaks = {job.machine: [0.0] * NIGHTS for job in night.jobs if job.machine}
     met: dict[str, dict[int, bool]] = defaultdict(dict)
-    ends, nightly = [0.0] * NIGHTS, _nightly_runs(night)
+    ends, nightly = [0.0] * NIGHTS, nightly_runs(night)
     for week in range(WEEKS):
         spans: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         for job, run, start, end in _simulate(night, delays, week):
@@ -44,20 +44,29 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
     return Replay(peaks=peaks, ends=ends, deadlines=deadlines, runs=runs[:7])
 
 
-def _nightly_runs(night: Night) -> set[tuple[str, int]]:
+def nightly_runs(night: Night) -> set[tuple[str, int]]:
     """Return one run for each day of each job that may move: that nearest to the busiest time."""
     movable = [job for job in night.jobs if job.delays and job.fires]
     if not movable:
         return set()
     # Each job counts once for a time of day, and the earliest of the most common times wins.
     busiest = mode(sorted(at for job in movable for at in {fire % DAY for fire in job.fires}))
+    moving = {job.name for job in movable}
+    for job in night.jobs:
+        if job.is_follower and not moving.isdisjoint(job.upstream):
+            moving.add(job.name)
     nearest: dict[tuple[str, int], int] = {}
-    for job in movable:
+    for job in (job for job in night.jobs if job.name in moving):
         farthest_first = sorted(
             enumerate(job.fires), key=lambda pair: -abs(pair[1] % DAY - busiest)
         )
         nearest |= {(job.name, fire // DAY): run for run, fire in farthest_first}
     return {(name, run) for (name, _), run in nearest.items()}
+
+
+def usual_peak(peaks: list[float]) -> float:
+    """Return the mean peak of the busiest day of the week."""
+    return max(fmean(peaks[day::7]) for day in range(7))
 
 
 def loads_of(spans: Iterable[tuple[float, float, float]]) -> dict[float, float]:
@@ -81,16 +90,37 @@ def awaited_runs(job: NightJob, run: int, jobs: Mapping[str, NightJob]) -> list[
     return [(name, index) for name, index in latest if index >= 0]
 
 
+def _due_times(night: Night, delays: Mapping[str, int]) -> Iterator[tuple[float, str, int]]:
+    """Yield when each run is due, with its job and number. Steps wait for their workflow."""
+    first_fires: dict[str, int] = {}
+    for job in (job for job in night.jobs if not job.workflow):
+        if job.is_follower:
+            shift = max(first_fires[name] for name in job.upstream) - job.fires[0]
+        else:
+            shift = delays.get(job.name, 0)
+        first_fires[job.name] = job.fires[0] + shift
+        # A job that the plan moves loses its random delay.
+        times = job.fires if job.name in delays else job.starts
+        yield from ((float(time + shift), job.name, run) for run, time in enumerate(times))
+
+
+def _steps(jobs: Mapping[str, NightJob]) -> dict[tuple[str, int], list[tuple[float, str, int]]]:
+    """Return the runs of steps by their workflow's run, each with the time since its start."""
+    steps = defaultdict(list)
+    for job in jobs.values():
+        for run, start in enumerate(job.starts if job.workflow else ()):
+            fires = jobs[job.workflow].fires
+            index = bisect_right(fires, start) - 1
+            steps[job.workflow, index].append((start - fires[index], job.name, run))
+    return steps
+
+
 def _simulate(
     night: Night, delays: Mapping[str, int], week: int
 ) -> Iterator[tuple[NightJob, int, float, float]]:
     """Yield each run with its start and end. Runs wait for their upstream and their semaphores."""
     jobs = {job.name: job for job in night.jobs}
-    queue = [
-        (float(fire + delays[job.name] if job.name in delays else job.starts[run]), job.name, run)
-        for job in night.jobs
-        for run, fire in enumerate(job.fires)
-    ]
+    queue, steps = [*_due_times(night, delays)], _steps(jobs)
     heapify(queue)
     ends: dict[tuple[str, int], float] = {}
     waiting: dict[tuple[str, int], list[tuple[str, int]]] = defaultdict(list)
@@ -112,4 +142,6 @@ def _simulate(
                 heappush(releases[key], end)
             for dependent in waiting.pop((name, run), ()):
                 heappush(queue, (end, *dependent))
+            for offset, step, number in steps.get((name, run), ()):
+                heappush(queue, (start + offset, step, number))
             yield job, run, start, end

@@ -66,7 +66,11 @@ def _offered_options(problem: Problem, plan: list[int]) -> list[int]:
     """Return 1 for each option that the solver may choose. Any choice of these keeps the order."""
     options = [range(len(task.costs)) for task in problem.tasks]
     windows = problem.order.windows(plan) if problem.order else options
-    return [int(option in windows[index]) for index in problem.movable for option in options[index]]
+    return [
+        int(option in windows[index] and option in problem.options(index))
+        for index in problem.movable
+        for option in options[index]
+    ]
 
 
 def _rounded(problem: Problem, values: Floats) -> list[int]:

@@ -1,6 +1,6 @@
 """Shifts the fire times of a cron expression, in its own dialect.
 
-An expression is only shifted if its days do not change, so no fire time crosses midnight.
+Only `moved_to_other_day` lets a fire time cross midnight.
 `keeps_window` checks the effect of daylight saving changes for each fire time.
 """
 
@@ -19,7 +19,19 @@ from engine.core.ranges import consecutive_groups
 from engine.timing import spread
 from engine.timing.cron import Cron
 from engine.timing.dialects import canonical, fields_of
-from engine.timing.fields import HOUR, MINUTE, SECOND, Fields, Unit, parse_fields, values_of
+from engine.timing.fields import (
+    DAY,
+    HOUR,
+    MINUTE,
+    SECOND,
+    WEEKDAY,
+    WEEKDAY_WORDS,
+    Fields,
+    Unit,
+    parse_fields,
+    parse_set,
+    values_of,
+)
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.union import SEPARATOR
 
@@ -130,6 +142,40 @@ def moved(timing: Timing, hours: Collection[int], seconds: int) -> Timing | None
         if all(texts):
             return timing._replace(text=f"{SEPARATOR} ".join(texts))
     return None
+
+
+def moved_to_other_day(timing: Timing, seconds: int) -> Timing | None:
+    """Return a schedule with one time of day, moved across midnight by `seconds`.
+
+    >>> moved_to_other_day(Timing(text="0 23 * * 1-5"), 7200).text
+    '0 1 * * TUE,WED,THU,FRI,SAT'
+    >>> moved_to_other_day(Timing(text="0 0 2 * *"), -1800).text
+    '30 23 1 * *'
+
+    Returns:
+        None unless the days are plain weekdays, or stay between the 1st and the 28th.
+    """
+    expression, times = _expression_of(timing), times_of_day(timing)
+    if expression is None or times is None or len(times) > 1:
+        return None
+    days, time = divmod(times[0] + seconds, 86_400)
+    standard = canonical(timing.dialect, " ".join(part for _, part in expression.parts)).split()
+    day, _, weekday = standard[2:] if len(standard) == 5 else standard[3:6]
+    try:
+        dates = [date + days for date in values_of(parse_set(DAY, day.lower()))]
+        weekdays = {(each + days) % 7 for each in values_of(parse_set(WEEKDAY, weekday.lower()))}
+    except ValueError:  # such as the last day of the month
+        return None
+    changes = {}
+    if len(weekdays) < 7:  # names mean the same in all dialects
+        changes[WEEKDAY] = ",".join(WEEKDAY_WORDS[each].upper() for each in sorted(weekdays))
+    if len(dates) < DAY.high:
+        if dates[0] < 1 or dates[-1] > 28:
+            return None
+        changes[DAY] = format_field_values(dates)
+    parts = [(unit, changes.get(unit, part)) for unit, part in expression.parts]
+    text = _text_with_times(expression._replace(parts=parts), [time])
+    return timing._replace(text=text) if text else None
 
 
 def _text_with_times(expression: _Expression, times: list[int]) -> str:

@@ -10,7 +10,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import confirm_button
-from app.features.advice.plan_calls import outcome_lines
+from app.features.advice.plan_calls import outcome_lines, undo_plan
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -37,7 +37,7 @@ def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
 def _undo_batch(console: Console, batch: str) -> None:
     done = console.carry_out(
         f"balance_undo_{batch}",
-        lambda key: console.client.balance.undo({"batch": batch}, idempotency_key=key),
+        lambda key: undo_plan(console.client, batch, key),
     )
     if done is not None:
         flash_result(console, done, "undone")

@@ -17,9 +17,12 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button
 from app.features.advice.plan_calls import (
+    DEPENDENCY_EFFECT,
     MEASURES,
+    add_dependencies,
     comparison,
     git_patch,
+    midnight_notice,
     request_plan,
     reversal_warning,
 )
@@ -47,6 +50,7 @@ def night_plan(console: Console) -> None:
         _picture(console, plan, MEASURES[fields["measure"]])
         _reversed_pairs(console, plan)
         _moves(console, plan)
+        _offered_dependencies(console, plan)
     undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
 
 
@@ -73,6 +77,9 @@ def _form(console: Console) -> tuple[dict[str, Any], bool]:
                 help="Such as 01:00-05:00, in each job's time zone",
                 width=170,
             ).strip(),
+            "finish_by": second.text_input(
+                "Finish by", placeholder="Any time", help="Such as 06:00", width=110
+            ).strip(),
             "measure": second.selectbox(
                 "Load", MEASURES, format_func=MEASURES.__getitem__, width=170
             ),
@@ -92,6 +99,8 @@ def _form(console: Console) -> tuple[dict[str, Any], bool]:
                 help="Otherwise, a job that now ends before another one starts still does.",
             ),
         }
+        if not fields["finish_by"]:  # an older node refuses the field
+            del fields["finish_by"]
         return fields, second.form_submit_button("Plan", type="primary")
 
 
@@ -150,13 +159,14 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         confirm_button(
             f"Move {counted(len(moves), 'job')}",
             subject_key("night", moves),
-            f"{reversal_warning(plan)} {effect}".strip(),
+            " ".join(filter(None, (reversal_warning(plan), midnight_notice(plan), effect))),
             partial(_apply, console, moves),
         )
     columns: list[Column[types.NightMove]] = [
         Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
         Column("Schedule", itemgetter("current"), is_minor=True),
         Column("New schedule", itemgetter("schedule")),
+        *([Column("Covers", _new_covers)] if midnight_notice(plan) else []),
         Column("Time zone", itemgetter("timezone"), is_minor=True),
         Column("Window left", itemgetter("window"), is_minor=True),
     ]
@@ -169,6 +179,36 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         identify=itemgetter("job", "job"),
         page_size=20,
     )
+
+
+def _new_covers(move: types.NightMove) -> str:
+    return move.get("covers", "")
+
+
+def _offered_dependencies(console: Console, plan: types.PlannedNight) -> None:
+    offers = {
+        f"{offer['job']} after {offer['after']}": offer
+        for offer in plan.get("dependencies", ())
+        if console.may("job:update", offer["job"].partition("/")[0])
+    }
+    if not offers:
+        return
+    with card("Observed order", "Only their start times keep these jobs in order.", key="order"):
+        labels = st.multiselect("Dependencies to add", offers, default=[*offers])
+        if chosen := [offers[label] for label in labels]:
+            confirm_button(
+                f"Add dependencies to {counted(len(chosen), 'job')}",
+                subject_key("dependencies", chosen),
+                DEPENDENCY_EFFECT,
+                partial(_add_dependencies, console, chosen),
+            )
+
+
+def _add_dependencies(console: Console, offers: list[types.OfferedDependency]) -> None:
+    if count := console.attempt(partial(add_dependencies, console.client, offers)):
+        del st.session_state[_PLANNED]
+        console.flash(f"Added a dependency to {counted(count, 'job')}. Plan again to use them.")
+        st.rerun()
 
 
 def _apply(console: Console, moves: list[types.NightMove]) -> None:

@@ -1,21 +1,24 @@
-"""Plans generated nights, and compares the peak with the solver's bound and with a greedy plan.
+"""Plans generated nights, and compares each plan's peak and length with those of a greedy plan.
 
-    python -m tests.bench.night_plans FILE
+    python -m tests.bench.night_plans [FILE [SEED]]
 
-The durations vary like real runs, from a CSV file with the columns `job` and `runtime`. Each job is
-scaled to a usual length of 2 to 60 minutes. The planner sees 28 nights, and 28 more test its plan.
+The durations vary like the runs in `histories/julia.json` (see `job_histories.py`), or in another
+copy of that file. Each job is scaled to a usual length of 2 to 134 minutes. The planner sees 28
+nights, and 28 more test its plan. It was tuned with seed 0.
 """
 
 # ruff: noqa: T201  # a script
+import json
 import sys
 import time
+from pathlib import Path
 
 import numpy as np
-import pandas as pd
 
 from analytics.planning.night import Night, NightJob
 from analytics.planning.planner import plan_night
 from analytics.planning.replay import DAY, NIGHTS, replay
+from tests.bench.nab import DATA
 
 
 def nightly(name, durations, delays=(), **fields):
@@ -30,7 +33,7 @@ def generate(rng, count, histories):
     for number in range(count):
         history = histories[rng.integers(len(histories))]
         stretch = history[rng.integers(len(history) - 2 * NIGHTS) :][: 2 * NIGHTS]
-        durations = stretch / np.median(stretch) * 2 * 30 ** rng.random()
+        durations = stretch / np.median(stretch) * 2 * 67 ** rng.random()
         window = int(rng.choice([0, 60, 60 * hours], p=[0.03, 0.17, 0.8]))
         for jobs, own in ((seen, durations[:NIGHTS]), (unseen, durations[NIGHTS:])):
             jobs.append(nightly(f"job-{number}", own, range(0, window, hours)))
@@ -48,28 +51,42 @@ def greedy(night):
     return delays
 
 
-def mean_peak(night, delays):
-    return np.mean(replay(night, delays).peaks["db"])
+def peak_and_length(night, delays):
+    """Return the mean peak of the nights, and their mean minutes until the last job has ended."""
+    result = replay(night, delays)
+    return np.mean(result.peaks["db"]), np.mean(result.ends) - night.jobs[0].fires[0]
 
 
-def main(histories, counts):
-    print("jobs, seconds, expected peak, bound; mean peak seen, greedy; unseen, greedy")
-    for count in counts:
-        seen, unseen = generate(np.random.default_rng(count), count, histories)
+def main(histories, seed):
+    print("jobs, seconds; on the unseen nights: peak, minutes, and the same for the greedy plan")
+    rows = []
+    for count in np.linspace(20, 200, 30, dtype=int):
+        seen, unseen = generate(np.random.default_rng([seed, count]), count, histories)
         began = time.monotonic()
-        plan = plan_night(seen)
-        figures = [time.monotonic() - began, plan.peak, plan.bound]
-        figures += [
-            mean_peak(night, delays)
-            for night in (seen, unseen)
-            for delays in (plan.delays, greedy(seen))
-        ]
-        print(count, *(f"{figure:6.1f}" for figure in figures), flush=True)
+        delays = plan_night(seen).delays
+        seconds = time.monotonic() - began
+        rows.append(
+            [seconds, *peak_and_length(unseen, delays), *peak_and_length(unseen, greedy(seen))]
+        )
+        print(count, *(f"{figure:6.1f}" for figure in rows[-1]), flush=True)
+    _, peaks, lengths, greedy_peaks, greedy_lengths = np.transpose(rows)
+    for title, ratios, most in (
+        ("peak", peaks / greedy_peaks, 1),
+        ("length", lengths / greedy_lengths, 1.05),
+    ):
+        print(
+            f"{title}: at most {most} of the greedy plan's in {(ratios <= most).sum()} nights; "
+            f"mean {ratios.mean():.3f}, worst {ratios.max():.3f}"
+        )
+
+
+def read_histories(path):
+    """Return the durations of each job with enough runs, the oldest first."""
+    jobs = json.loads(Path(path).read_bytes())["jobs"].values()
+    runs = (sorted(job["recent"], key=lambda run: run["date"]) for job in jobs)
+    return [np.array([run["duration"] for run in own]) for own in runs if len(own) > 2 * NIGHTS]
 
 
 if __name__ == "__main__":
-    jobs = pd.read_csv(sys.argv[1]).groupby("job").runtime
-    main(
-        [runs.to_numpy() for _, runs in jobs if len(runs) > 2 * NIGHTS],
-        [*np.linspace(20, 200, 30, dtype=int), 2000],
-    )
+    file = sys.argv[1] if sys.argv[1:] else DATA / "histories/julia.json"
+    main(read_histories(file), int(sys.argv[2]) if sys.argv[2:] else 1)

@@ -14,9 +14,9 @@ from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Coun
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
-from app.api.problems import Reply, answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, check_undo
+from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, undo_batch
 from app.features.advice.schemas import (
     BalanceDone,
     BalanceMove,
@@ -33,7 +33,6 @@ from app.features.jobs.rescheduling import (
     batch_name,
     batches_of,
     result_from_versions,
-    undo_moves,
 )
 from app.node.services import Services
 from app.writes.job_refs import lookup_job
@@ -172,19 +171,7 @@ async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
             f"{str(batch)[:60]!r} is not a batch id",
             "use the bal_... id that apply returned",
         )
-    if not (noted := await batch_versions(services, batch)):
-        raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
-    if noted[0].origin.kind is OriginKind.PLAN:
-        await run_in_threadpool(check_undo, services, noted)
-    done = await undo_moves(
-        services.gate,
-        services.view,
-        noted,
-        batch=batch,
-        actor=actor_of(request),
-        request_id=key,
-    )
-    return answer(result_document(done))
+    return answer(result_document(await undo_batch(services, batch, actor_of(request), key)))
 
 
 def _movable_window_us(job: Job) -> int:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from statistics import mode
 
-from app.features.advice.plan_schemas import Measure
 from engine.dispatch.target_names import job_server_name
 from engine.history.queries.job_patterns import RunSpan
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import evaluate
 from engine.model.jobs.job import Job
-from engine.model.workflows.workflow import step_job
+from engine.model.jobs.origin import Measure
+from engine.model.workflows.workflow import jobs_within, step_job
 from engine.state.view import View
 
 
@@ -37,6 +38,21 @@ def demand_of(run: RunSpan, measure: Measure) -> float:
 def with_steps(job: Job) -> Iterator[Job]:
     yield job
     yield from filter(None, (step_job(job, name) for name in job.spec.steps))
+
+
+def steps_of(view: View, job: Job) -> list[Job]:
+    """Return a workflow's inline steps, and the jobs that it runs at any depth with theirs."""
+    nodes = job.spec.target.options["nodes"] if job.spec.is_workflow and job.spec.target else ()
+    within = (each for node in nodes for each in jobs_within(job, node, view.job))
+    return [*{step.id: step for each in within for step in with_steps(each)}.values()]
+
+
+def main_machine(view: View, job: Job) -> str:
+    """Return a job's machine, or the one on which most of a workflow's steps run."""
+    machines = [
+        machine for each in (job, *steps_of(view, job)) if (machine := machine_of(view, each))
+    ]
+    return mode(machines) if machines else ""
 
 
 def starts_others(view: View, job: Job) -> bool:

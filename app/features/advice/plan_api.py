@@ -20,14 +20,22 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
-from app.features.advice.job_load import demand_of, machine_of, with_steps
-from app.features.advice.plan_moves import apply_plan, batch_versions, unedited
+from app.features.advice.job_load import demand_of, main_machine, with_steps
+from app.features.advice.midnight import with_followers
+from app.features.advice.observed_order import likely_upstreams
+from app.features.advice.plan_moves import (
+    MOVE_KINDS,
+    apply_plan,
+    batch_versions,
+    undo_batch,
+    unedited,
+)
 from app.features.advice.plan_schemas import (
-    Measure,
     NightMove,
     NightMoves,
     NightOutcome,
     NightRequest,
+    OfferedDependency,
     PlannedNight,
     ReplayedNights,
 )
@@ -42,10 +50,10 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
 from engine.guard.namespace_set import EVERYWHERE
 from engine.history.queries.job_patterns import recent_spans
-from engine.history.queries.version_origins import RecordedVersion
+from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
-from engine.model.kinds.rule import span_of
+from engine.model.kinds.rule import minute_of, span_of
 
 router = ApiRouter(
     prefix="/api/v1/night", needs="job:read", tags=["night"], dependencies=[Depends(confirm_read)]
@@ -64,25 +72,37 @@ async def plan_night(request: Request) -> Reply[PlannedNight]:
         span_of(body.hours or "00:00-00:00")
     except ValueError:
         raise invalid("hours", "is not a span of the day", "write 01:00-06:00") from None
+    try:
+        minute_of(body.finish_by or "00:00")
+    except ValueError:
+        raise invalid("finish_by", "is not a time of day", "write 06:00") from None
     selected = _selected(services, body)
     pinned = {find_job(services, ref, body.namespace or None).id for ref in body.pinned}
     await catch_up(services)
-    week = await run_in_threadpool(PlannedWeek, services, selected, body)
-    night = await run_in_threadpool(week.night, pinned)
+    week = await run_in_threadpool(PlannedWeek, services, selected, body, pinned)
+    night = await run_in_threadpool(week.night)
     plan = await services.context.get(_Planner).plan(night)
-    return answer(
-        await run_in_threadpool(_plan_document, services, week, night, plan, body.measure)
-    )
+    document = await run_in_threadpool(_plan_document, services, week, night, plan, body)
+    document["dependencies"] = await run_in_threadpool(_offers, services, week, night, selected)
+    return answer(document)
 
 
 @router.post("/apply", responses=errors(400, 404, 409, 503), openapi_extra=json_body(NightMoves))
 @needs("job:update")
 async def apply_night(request: Request, key: Key) -> Reply[BalanceDone]:
-    """Apply all of a plan's moves, or none. `POST /api/v1/balance/undo` undoes them."""
+    """Apply all of a plan's moves, or none. The response has the ID of their `batch`."""
     moves = (await read_model(request, NightMoves)).moves
     return answer(
         result_document(await apply_plan(services_of(request), moves, actor_of(request), key))
     )
+
+
+@router.post("/{batch}/undo", responses=errors(404, 409, 503))
+@needs("job:update")
+async def undo_night(request: Request, batch: str, key: Key) -> Reply[BalanceDone]:
+    """Give the jobs of an applied plan their former times, except for those edited since."""
+    done = await undo_batch(services_of(request), batch, actor_of(request), key)
+    return answer(result_document(done))
 
 
 @router.get("/{batch}", responses=errors(404))
@@ -125,12 +145,33 @@ def _selected(services: Services, body: NightRequest) -> list[Job]:
     if not 0 < len(jobs) <= JOBS_MAX:
         hint = f"select 1 to {JOBS_MAX:,}; disabled jobs count only if named or included"
         raise invalid("jobs", f"{len(jobs):,} jobs are selected", hint)
-    return jobs
+    followers = with_followers(services.context.view, *jobs)
+    return [job for job in followers if services.view.job(job.id)]
+
+
+def _offers(
+    services: Services, week: PlannedWeek, night: Night, selected: list[Job]
+) -> list[OfferedDependency]:
+    """Return the likely upstream of the selected jobs that have none."""
+    jobs, view = week.jobs | week.neighbors, services.context.view
+    ids = {job.id for job in selected}
+    upstreams = likely_upstreams([*night.jobs, *night.others], jobs)
+    # The order of jobs that a plan has spread out says nothing about what they need.
+    moves = versions_by_origin(services.history, *MOVE_KINDS, jobs=ids)
+    ids -= {version.job_id for version in unedited(services, moves)}
+    fires = {job.name: week.instant(job.fires[0]) for job in (*night.jobs, *night.others)}
+    return [
+        {"job": name, "version": job.version, "after": after}
+        for name, after in sorted(upstreams.items())
+        if (job := jobs[name]).id in ids and not (job.spec.depends_on or repository_of(view, job))
+        if job.dates.period_of(fires[name]) == jobs[after].dates.period_of(fires[after])
+    ]
 
 
 def _plan_document(
-    services: Services, week: PlannedWeek, night: Night, plan: NightPlan, measure: Measure
+    services: Services, week: PlannedWeek, night: Night, plan: NightPlan, body: NightRequest
 ) -> PlannedNight:
+    measure = body.measure
     moves, git_moves = list[NightMove](), list[NightMove]()
     for name, delay in sorted(plan.delays.items(), key=lambda pair: pair[::-1]):
         job = week.jobs[name]
@@ -143,8 +184,10 @@ def _plan_document(
             window=window,
             timezone=job.spec.timezone,
             measure=measure,
-            peak=max(plan.after.peaks[week.machine(job)]),
+            peak=max(plan.after.peaks.get(main_machine(services.view, job), [0])),
         )
+        if (crossed := week.crossed(job, delay)) and crossed.covers:
+            move["covers"] = crossed.covers.value
         (git_moves if repository_of(services.context.view, job) else moves).append(move)
     jobs = {job.name: job for job in night.jobs}
     busiest = max(range(7), key=lambda day: sum(peaks[day] for peaks in plan.before.peaks.values()))
@@ -169,6 +212,7 @@ def _plan_document(
         }
 
     sees_all = services.access.where_unconditional("execution:read") == EVERYWHERE
+    sentences = _explain(night, plan), _unused_hours(week, body), "" if sees_all else _PARTIAL_VIEW
     unmoved = {
         "Not moved, because they queue for a semaphore at any allowed time": plan.queued,
         "Not moved into these hours, because they would pass another job": plan.out_of_order,
@@ -177,7 +221,7 @@ def _plan_document(
         "measure": measure,
         "moves": moves,
         "git_moves": git_moves,
-        "why": f"{_explain(night, plan)} {'' if sees_all else _PARTIAL_VIEW}".strip(),
+        "why": " ".join(filter(None, sentences)),
         "is_feasible": not plan.conflicts,
         "notes": week.notes | {reason: names for reason, names in unmoved.items() if names},
         "reversed": [{"job": later, "after": earlier} for earlier, later in plan.reversed],
@@ -190,6 +234,8 @@ def _plan_document(
 def _explain(night: Night, plan: NightPlan) -> str:
     if plan.conflicts:
         remedy = "raise the peak" if night.peak else "pin the jobs concerned"
+        if night.has_finish_time:
+            remedy = f"finish later, or {remedy}"
         order = " or another order" * plan.is_held_by_order
         return " ".join([*plan.conflicts, f"Allow more hours{order}, or {remedy}."])
     if plan.nights_above:
@@ -205,13 +251,29 @@ def _explain(night: Night, plan: NightPlan) -> str:
     return f"Other start times would gain too little{order}."
 
 
+def _unused_hours(week: PlannedWeek, body: NightRequest) -> str:
+    """Say which side of midnight no job can use, if the hours have two."""
+    first, last = span_of(body.hours or "00:00-00:00")
+    if first < last or not week.midnight_reasons:
+        return ""
+    ((commonest, _),) = week.midnight_reasons.most_common(1)
+    for side, minutes in (("before", range(first, DAY)), ("after", range(last))):
+        if minutes and week.start_minutes.isdisjoint(minutes):
+            unused, total = (round(count / 60, 1) for count in (len(minutes), DAY - first + last))
+            return (
+                f"{unused:g} of the {total:g} hours, those {side} midnight, are not used. "
+                f"The jobs stay on their side of it, because {commonest}."
+            )
+    return ""
+
+
 def _outcome(services: Services, versions: list[RecordedVersion]) -> NightOutcome:
     outcome, moved = NightOutcome(measure="jobs", predicted={}, measured={}), []
     for version in versions:
         moved.append(find_job(services, version.job_id))
-        if peak := version.origin.peak:
+        if (peak := version.origin.peak) and main_machine(services.view, moved[-1]):
             outcome["measure"] = peak.measure
-            outcome["predicted"][machine_of(services.view, moved[-1])] = peak.value
+            outcome["predicted"][main_machine(services.view, moved[-1])] = peak.value
     week, at_us = PlannedWeek(services, moved, NightRequest()), versions[0].at_us
     # A move takes effect only after the run whose new time has already passed.
     switches = (span.until_us for job in moved for span in job.past[-1:])

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import datetime, tzinfo
 from math import isclose
 from typing import TYPE_CHECKING, Final, cast
+from urllib.parse import quote
 
 from app.sdk.chronos_client.course import data_of
 from engine.core.english import counted
@@ -16,12 +17,34 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 MEASURES: Final = {"jobs": "Running jobs", "cpu": "CPU cores", "memory": "Memory in GiB"}
+DEPENDENCY_EFFECT: Final = (
+    "Each of these jobs will wait for the earlier one, and be skipped if that one fails."
+)
 TIMEOUT_S: Final = 180.0
 
 
 def request_plan(client: ApiClient, **fields: object) -> types.PlannedNight:
     response = client.send("POST", "/api/v1/night/plan", document=fields, timeout=TIMEOUT_S)
     return cast("types.PlannedNight", data_of(response))
+
+
+def undo_plan(client: ApiClient, batch: str, key: str | None = None) -> types.BalanceDone:
+    response = client.send("POST", f"/api/v1/night/{quote(batch, safe='')}/undo", key=key)
+    return cast("types.BalanceDone", data_of(response))
+
+
+def add_dependencies(client: ApiClient, offers: Iterable[types.OfferedDependency]) -> int:
+    """Declare offered dependencies, and return their number. A job that was edited is refused."""
+    edited = [
+        client.jobs.patch(
+            offer["job"],
+            {"dependencies": {"depends_on": [offer["after"]]}},
+            comment="declared the order that a plan observed",
+            if_match=offer["version"],
+        )
+        for offer in offers
+    ]
+    return len(edited)
 
 
 def comparison(
@@ -57,6 +80,16 @@ def reversal_warning(night: types.PlannedNight) -> str:
     return f"{warning} The first {listed:,} are listed." if listed < total else warning
 
 
+def midnight_notice(night: types.PlannedNight) -> str:
+    """Return a sentence about the moves across midnight, or "" if there are none."""
+    if not (count := sum("covers" in move for move in night["moves"])):
+        return ""
+    return (
+        f"The plan takes {counted(count, 'job')} across midnight. Each run keeps its period, for "
+        "which covers: day becomes previous-day."
+    )
+
+
 def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:
     for machine, predicted in outcome["predicted"].items():
         real = outcome["measured"].get(machine)
@@ -70,5 +103,6 @@ def git_patch(night: types.PlannedNight) -> str:
     return "---\n".join(
         f"# {move['job']}\nschedule: {json.dumps(move['schedule'])}\n"
         f"window: {move['window']}\nwindow_start: fixed\n"
+        + (f"covers: {move['covers']}\n" if "covers" in move else "")
         for move in night["git_moves"]
     )

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import NotRequired
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
-
-Measure = Literal["jobs", "cpu", "memory"]
+from engine.model.jobs.origin import Measure
 
 
 class NightRequest(ApiModel):
@@ -22,6 +21,9 @@ class NightRequest(ApiModel):
     hours: str = ""
     """When jobs may start in their time zones, as in 01:00-05:00. The default is each job's
     window."""
+    finish_by: str = ""
+    """When jobs must have ended in their time zones, as in 06:00. Without `hours`, a job that has
+    no window may start at any time between its present one and this."""
     measure: Measure = "jobs"
     peak: float | None = Field(default=None, gt=0, le=1e6)
     """Finish earliest with at most this many jobs, cores or GiB on each machine."""
@@ -43,6 +45,8 @@ class NightMove(ResponseModel):
     measure: Measure
     peak: float
     """The predicted peak of the job's machine or target."""
+    covers: NotRequired[str]
+    """For a move across midnight, the `covers` with which each run keeps its period."""
 
 
 class NightMoves(ApiModel):
@@ -81,6 +85,14 @@ class ReversedPair(ResponseModel):
     after: str
 
 
+class OfferedDependency(ResponseModel):
+    """A job that starts after another one has ended, and probably needs its result."""
+
+    job: str
+    version: int
+    after: str
+
+
 class PlannedNight(ResponseModel):
     """Proposed start times. `why` says why there are none, or has warnings."""
 
@@ -91,10 +103,12 @@ class PlannedNight(ResponseModel):
     why: str
     is_feasible: bool
     notes: dict[str, list[str]]
-    """The jobs that stay in place or are left out, by reason."""
+    """The jobs that stay in place, are left out or cannot use all hours, by reason."""
     reversed: list[ReversedPair]
     """With `reorder`, the first 1,000 pairs of jobs whose order the plan does not keep."""
     reversed_total: int
+    dependencies: NotRequired[list[OfferedDependency]]
+    """Orders that only the start times ensure. Edit a job's `dependencies` to declare one."""
     before: ReplayedNights
     after: ReplayedNights
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Sequence
 from functools import cache, partial
 from itertools import cycle, pairwise
 from statistics import median, mode
@@ -16,8 +16,10 @@ from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
 from app.features.advice.clock_changes import ClockChanges
-from app.features.advice.job_load import demand_of, machine_of, starts_others, with_steps
+from app.features.advice.job_load import demand_of, machine_of, starts_others, steps_of, with_steps
+from app.features.advice.midnight import across_midnight, crossing_obstacle, period_pairs
 from app.features.advice.plan_schemas import NightRequest
+from app.features.advice.step_runs import coming_step_runs
 from app.features.canaries.trials import move_conflicts
 from app.features.notifications.rules import deadlines, rules_of
 from app.node.services import Services
@@ -27,13 +29,15 @@ from engine.core.ids import Instant
 from engine.history.queries.job_patterns import RunSpan, recent_spans
 from engine.model.jobs.dependencies import TIMEOUT_US as DEPENDENCY_TIMEOUT_US
 from engine.model.jobs.dependencies import Condition, sort_by_dependencies
-from engine.model.jobs.job import Concurrency, Job
-from engine.model.kinds.rule import is_within, span_of
+from engine.model.jobs.job import Concurrency, Job, JobSpec
+from engine.model.kinds.rule import is_within, minute_of, span_of
 from engine.model.workflows.workflow import is_step
 from engine.timing.closures import ClosedRule
+from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.moves import find_move
 from engine.timing.parse import Timing, has_fixed_start
 from engine.timing.shift import moved, times_of_day
+from engine.timing.zones import find_zone
 
 FIRES_MAX: Final = SLOTS // 5
 OPTIONS_MAX: Final = 60
@@ -57,11 +61,20 @@ class PlannedWeek:
 
     Attributes:
         jobs: by name, the selected jobs and all that affect them, each after its upstream.
-        notes: the jobs that stay in place or are left out, by reason.
+        neighbors: by name, the other jobs that have a place in the order. `night` finds them.
+        notes: the jobs that stay in place, are left out or cannot use all hours, by reason.
+        start_minutes: the minutes of the day at which a selected job may start.
+        midnight_reasons: how many jobs cannot cross midnight, by reason.
     """
 
-    def __init__(self, services: Services, selected: Sequence[Job], request: NightRequest):
-        self._services, self._request = services, request
+    def __init__(
+        self,
+        services: Services,
+        selected: Sequence[Job],
+        request: NightRequest,
+        pinned: Collection[str] = (),
+    ):
+        self._services, self._request, self._pinned = services, request, pinned
         self._view = view = services.context.view  # other teams' jobs and rules may rely on a job
         self._selected, now_us = {job.id for job in selected}, services.clock.now_us()
         schedules, week_us = [*map(view.fires, selected)], SLOTS * MINUTE_US
@@ -75,6 +88,11 @@ class PlannedWeek:
         self._start_us = (now + (last + first) // 2 % DAY + 1) * self.slot_us
         self._busiest = self._slot((now + mode(times)) * self.slot_us) % DAY
         self.notes: dict[str, list[str]] = defaultdict(list)
+        self.neighbors: dict[str, Job] = {}
+        self.start_minutes: set[int] = set()
+        self.midnight_reasons = Counter[str]()
+        self._workflows: dict[str, str] = {}
+        self._crossing_obstacles: dict[str, str] = {}
         self._fires: dict[str, list[Instant]] = {}
         self._observed: dict[str, list[RunSpan]] = {}
         self.machine = partial(machine_of, services.view)
@@ -84,7 +102,10 @@ class PlannedWeek:
         jobs = {name_of(job): job for job in self._with_competitors(selected)}
         order, _ = sort_by_dependencies({name: job.spec.depends_on for name, job in jobs.items()})
         self.jobs = {name: jobs[name] for name in order}
-        self._leading = {job.id for job in selected if self._may_lead(job)}
+        self._leading: set[str] = set()
+        for job in reversed(self.jobs.values()):  # a job can lead only if its followers can
+            if job.id in self._selected and self._may_lead(job):
+                self._leading.add(job.id)
 
     def instant(self, slot: float) -> Instant:
         return self._start_us + round(slot * self.slot_us)
@@ -93,6 +114,8 @@ class PlannedWeek:
         """Return a job's schedule with a delay, or "" if that would lose or add a run."""
         if delay == 0:
             return job.spec.schedule
+        if crossed := self.crossed(job, delay):
+            return crossed.schedule
         timing = self._moved(job.spec.timing, range(24), delay * self.slot_us // SECOND_US)
         if timing is None or not self._is_move(job.spec.timing, timing):
             return ""
@@ -100,6 +123,24 @@ class PlannedWeek:
             move = self._view.move_to(job, timing.text, is_later=delay > 0)
             return timing.text if move.pairs(self._start_us) else ""
         return timing.text
+
+    def crossed(self, job: Job, delay: int) -> JobSpec | None:
+        """Return a job's spec if a delay takes it across midnight with the same periods."""
+        seconds, times = delay * self.slot_us // SECOND_US, times_of_day(job.spec.timing) or [0]
+        if 0 <= times[0] + seconds < DAY * 60 or self._crossing_obstacle(job):
+            return None
+        spec, key = (
+            across_midnight(job.spec, seconds),
+            (job.spec.timing, job.spec.covers, delay > 0),
+        )
+        if spec and key not in self._checked:
+            self._checked[key] = period_pairs(self._view, job, spec, self._start_us) is not None
+        return spec if spec and self._checked[key] else None
+
+    def _crossing_obstacle(self, job: Job) -> str:
+        if job.id not in self._crossing_obstacles:
+            self._crossing_obstacles[job.id] = crossing_obstacle(self._view, job)
+        return self._crossing_obstacles[job.id]
 
     def _is_move(self, old: Timing, new: Timing) -> bool:
         """Return whether all runs pair up. For one run a day, only its hour can prevent that."""
@@ -109,12 +150,14 @@ class PlannedWeek:
             self._checked[key] = find_move(old, new, "", self._start_us) is not None
         return self._checked[key]
 
-    def night(self, pinned: set[str]) -> Night:
+    def night(self) -> Night:
         """Return the planner's input."""
         neighbors, now_us = [*self._neighbors()], self._services.clock.now_us()
         ids = [job.id for job in (*self.jobs.values(), *neighbors)]
         history = recent_spans(self._services.history, ids, now_us - HISTORY_US, now_us, 200)
-        machines = {self.machine(job) for job in self.jobs.values() if job.id in self._selected}
+        self.neighbors = {name_of(job): job for job in neighbors}
+        planned = self._selected | self._workflows.keys()
+        machines = {self.machine(job) for job in self.jobs.values() if job.id in planned}
         rules = [rule for rule in rules_of(self._view) if rule.spec.done_by]
         jobs: dict[str, NightJob] = {}
         for name, job in self.jobs.items():
@@ -123,7 +166,8 @@ class PlannedWeek:
             if not spans:
                 self.notes["Assumed to be short, for lack of runs"].append(name)
             lengths = self._lengths(job, spans)
-            fires, may_move = self._fires[job.id], job.id in self._selected and job.id not in pinned
+            fires, is_follower = self._fires[job.id], self._is_follower(job)
+            may_move = job.id in self._selected and job.id not in self._pinned and not is_follower
             upstream = sorted(
                 jobs.keys() & job.spec.depends_on,
                 key=lambda key: (median(jobs[key].durations), key),
@@ -146,10 +190,14 @@ class PlannedWeek:
                     if rule.covers(job) and not is_step(job.id)
                 },
                 is_observed=bool(observed),
-                is_ordered=not observed and self._is_ordered(job),
+                workflow=self._workflows.get(job.id, ""),
+                is_follower=is_follower,
+                is_ordered=not (observed or is_follower) and self._is_ordered(job),
                 has_runs=bool(spans),
             )
             jobs[name] = self._with_clock_changes(jobs[name], job)
+            if self._request.finish_by and job.id in self._selected and not observed:
+                jobs[name] = self._with_finish_time(jobs[name], job, jobs)
         if jobs and not any(any(job.demands) for job in jobs.values()):
             raise invalid("measure", "none of these jobs has recorded it", "plan for jobs instead")
         permits = {
@@ -163,9 +211,36 @@ class PlannedWeek:
             jobs=[*jobs.values()],
             others=others,
             reorder=self._request.reorder,
+            has_finish_time=bool(self._request.finish_by),
             permits=used,
             peak=self._request.peak,
         )
+
+    def _with_finish_time(
+        self, planned: NightJob, job: Job, earlier: dict[str, NightJob]
+    ) -> NightJob:
+        """Make `finish_by` a deadline of a job that moves, or note that a fixed one misses it."""
+        name = self._request.finish_by
+        inherited = [
+            earlier[upstream].deadlines[name]
+            for upstream in planned.upstream
+            if planned.is_follower and name in earlier[upstream].deadlines
+        ]
+        first_us = min(planned.delays, default=0) * self.slot_us
+        times = [self._slot(self._finish_after(job, at + first_us)) for at in self._fires[job.id]]
+        if planned.delays or inherited:
+            deadline = {name: inherited[0] if inherited else times}
+            return replace(planned, deadlines=planned.deadlines | deadline)
+        if planned.starts[0] + median(planned.durations) > times[0]:
+            self.notes[f"Usually still running at {name}, and not moved"].append(planned.name)
+        return planned
+
+    def _finish_after(self, job: Job, instant: Instant) -> Instant:
+        """Return when a job's clock next shows `finish_by`."""
+        zone = find_zone(job.spec.timezone)
+        wall = wall_at(zone, instant)
+        wait_us = (minute_of(self._request.finish_by) * MINUTE_US - wall) % DAY_US or DAY_US
+        return first_instant_showing(zone, wall + wait_us)
 
     def _note_frequent_jobs(self, jobs: Sequence[NightJob]) -> None:
         """Name the jobs that run so often that a moved nightly job may pass one of their runs."""
@@ -269,10 +344,12 @@ class PlannedWeek:
         return (instant - self._start_us) // self.slot_us
 
     def _with_competitors(self, selected: Sequence[Job]) -> Iterator[Job]:
-        shared = {
-            name for job in selected for name in (self.machine(job), *job.spec.semaphores)
-        } - {""}
-        pending = [*selected] + [
+        steps = {job.id: steps_of(self._services.view, job) for job in selected}
+        planned = [*selected, *(step for own in steps.values() for step in own)]
+        shared = {name for job in planned for name in (self.machine(job), *job.spec.semaphores)} - {
+            ""
+        }
+        pending = planned + [
             job
             for owner in self._services.view.jobs()
             if owner.enabled or not owner.spec.has_schedule
@@ -280,7 +357,8 @@ class PlannedWeek:
             if not shared.isdisjoint((self.machine(job), *job.spec.semaphores))
         ]
         observed = self._observed = self._observed_runs(
-            [job.id for job in pending if is_step(job.id) or not job.spec.has_schedule]
+            [job.id for job in pending if is_step(job.id) or not job.spec.has_schedule],
+            {job.id: (job, steps[job.id]) for job in selected if steps[job.id]},
         )
         for job in pending:
             if job.id not in self._fires:
@@ -299,32 +377,68 @@ class PlannedWeek:
                         name_of(job)
                     )
 
-    def _observed_runs(self, ids: list[str]) -> dict[str, list[RunSpan]]:
-        """Repeat the past week's regular runs of the jobs that events and workflows start."""
+    def _observed_runs(
+        self, ids: list[str], workflows: dict[str, tuple[Job, list[Job]]]
+    ) -> dict[str, list[RunSpan]]:
+        """Repeat the past week's regular runs of the jobs that events and workflows start.
+
+        The steps of the selected `workflows` follow their coming fire times instead.
+        """
         now_us, week_us = self._services.clock.now_us(), SLOTS * self.slot_us
-        runs = recent_spans(self._services.history, ids, now_us - week_us, now_us, FIRES_MAX + 1)
+        runs = recent_spans(
+            self._services.history, [*ids, *workflows], now_us - week_us, now_us, FIRES_MAX + 1
+        )
 
         def repeated(run: RunSpan) -> RunSpan:
             return run._replace(start_us=self._start_us + (run.start_us - self._start_us) % week_us)
 
-        return {key: sorted(map(repeated, runs[key]), key=lambda run: run.start_us) for key in ids}
+        found = {key: sorted(map(repeated, runs[key]), key=lambda run: run.start_us) for key in ids}
+        for workflow, steps in workflows.values():
+            fires = [self.instant(self._slot(fire)) for fire in self._fires_in_week(workflow)]
+            if not 0 < len(fires) <= FIRES_MAX:
+                continue
+            for step in (step for step in steps if step.id in found):
+                if coming := coming_step_runs(runs[step.id], runs[workflow.id], fires, week_us):
+                    found[step.id] = [run for run in coming if self._slot(run.start_us) < SLOTS]
+                    self._workflows[step.id] = name_of(workflow)
+        return found
+
+    def _is_follower(self, job: Job) -> bool:
+        """Return whether a selected job fires with the latest of its upstream jobs on each day."""
+        if not job.spec.follows_upstream or job.id not in self._selected or job.id in self._pinned:
+            return False
+        upstreams = [*map(self.jobs.get, job.spec.depends_on)]
+        days = [self._slot(fire) // DAY for fire in self._fires[job.id]]
+        return _waits_for_all(job) and all(
+            upstream
+            and upstream.spec.has_schedule
+            and upstream.spec.timezone == job.spec.timezone
+            and [self._slot(fire) // DAY for fire in self._fires[upstream.id]] == days
+            and (len(upstreams) == 1 or len(set(days)) == len(days))
+            for upstream in upstreams
+        )
 
     def _may_lead(self, job: Job) -> bool:
         """Return whether all dependents of a job are planned with it, for the same nights."""
         fires = {self._slot(fire) // DAY: fire for fire in self._fires[job.id]}
-        return all(
-            dependent.id in self._selected
-            and len(fires) == len(self._fires[job.id])
-            and (own := self._fires[dependent.id])
-            and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
-            and (waits := dependent.spec.dependencies)
-            and dependent.spec.has_schedule
-            and not dependent.spec.follows_upstream
-            and _waits_for_all(dependent)
-            and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
-            and self._conditions(dependent) == self._conditions(job)
-            for dependent in self._view.waited_for_by(job.id)
-        )
+
+        def can_follow(dependent: Job) -> bool:
+            if dependent.spec.follows_upstream:
+                return dependent.id in self._leading and self._is_follower(dependent)
+            own, waits = self._fires[dependent.id], dependent.spec.dependencies
+            return bool(
+                own
+                and len(fires) == len(self._fires[job.id])
+                and all(fires.get(self._slot(fire) // DAY, 0) <= fire for fire in own)
+                and dependent.spec.has_schedule
+                and _waits_for_all(dependent)
+                and waits
+                and waits.timeout_us >= DEPENDENCY_TIMEOUT_US
+                and self._conditions(dependent) == self._conditions(job)
+            )
+
+        dependents = self._view.waited_for_by(job.id)
+        return all(each.id in self._selected and can_follow(each) for each in dependents)
 
     def _conditions(self, job: Job) -> object:
         """Return what must be equal for the moves of two jobs to take effect together."""
@@ -337,34 +451,57 @@ class PlannedWeek:
         times, spec = times_of_day(job.spec.timing), job.spec
         reasons = {
             "they have the fire times of an upstream job": spec.follows_upstream,
-            "they are workflows, or start other jobs": spec.is_workflow
-            or starts_others(self._view, job),
+            "their success triggers other jobs": starts_others(self._view, job),
             "the schedule is not a single cron expression": not times or spec.schedule_inputs,
             "a dependent job is not selected or cannot follow": job.id not in self._leading,
             "a canary or trial is in progress": self._view.canary(job.id),
             "this cluster alone does not decide when they run": spec.runs_elsewhere
             or spec.region_config,
-            "they have no window, and no hours were given": not (
-                spec.window_us or self._request.hours
+            "they have no window, and neither hours nor a finish time were given": not (
+                spec.window_us or self._request.hours or self._request.finish_by
             ),
         }
         reason = next(filter(reasons.get, reasons), "")
         candidates = self._candidates(job, times) if times and not reason else []
         delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
-        if not self._request.jobs and min(map(abs, delays), default=0) > DISTANCE_MAX:
+        if not self._request.jobs and min(map(abs, delays or candidates), default=0) > DISTANCE_MAX:
             reason, delays = "they run far from these hours and were not named", []
+        if times and not reason:
+            self._note_limits(job, times[0] // 60, candidates, delays)
         if not any(delays):
-            reason = reason or "no other time of the same date is allowed"
+            reason = reason or "no other time is allowed"
             self.notes[f"Not moved, because {reason}"].append(name_of(job))
         return delays if any(delays) else []
+
+    def _note_limits(self, job: Job, minute: int, candidates: list[int], delays: list[int]) -> None:
+        """Record when a job may start, and why it may not use the rest of its hours."""
+        if self.slot_us != MINUTE_US:
+            return
+        self.start_minutes.update((minute + delay) % DAY for delay in delays)
+        refused = set(candidates).difference(delays)
+        across = {delay for delay in refused if not 0 <= minute + delay < DAY}
+        if across and all(0 <= minute + delay < DAY for delay in delays):
+            reason = self._crossing_obstacle(job) or (
+                "they would start before their period has ended, or cover another one"
+            )
+            self.midnight_reasons[reason] += 1
+            self.notes[f"Kept on their side of midnight, because {reason}"].append(name_of(job))
+        if refused - across:
+            reason = "a deadline, a pause, a dependency or their next run"
+            self.notes[f"Kept out of some hours by {reason}"].append(name_of(job))
 
     def _candidates(self, job: Job, times_s: list[int]) -> list[int]:
         delays: Sequence[int] = range(job.spec.window_us // self.slot_us + 1)
         if self._request.hours:
             span, minutes = span_of(self._request.hours), [time // 60 for time in times_s]
-            # A run keeps its date, and must not get into another night on the way.
-            delays = range(-min(DAY // 2, minutes[0]), min(DAY // 2, DAY - minutes[-1]))
-            delays = [d for d in delays if all(is_within(at + d, span) for at in minutes)]
+            delays = [
+                delay
+                for delay in range(-DAY // 2, DAY // 2)  # a run must not get into another night
+                if all(is_within((at + delay) % DAY, span) for at in minutes)
+            ]
+        elif self._request.finish_by and not job.spec.window_us and len(times_s) == 1:
+            left = (minute_of(self._request.finish_by) - times_s[0] // 60) % DAY
+            delays = range(left if left <= DAY // 2 else 0)
         step = next(n for n in (1, 2, 3, 5, 10, 15, 30) if len(delays) <= n * OPTIONS_MAX + 1)
         return [
             delay

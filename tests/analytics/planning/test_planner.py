@@ -7,7 +7,7 @@ import pytest
 from analytics.planning.night import Night
 from analytics.planning.planner import plan_night
 from analytics.planning.replay import DAY
-from tests.bench.night_plans import nightly
+from tests.bench.night_plans import greedy, nightly, peak_and_length
 
 HOUR = range(0, 60, 10)
 
@@ -141,3 +141,36 @@ def test_consecutive_steps_in_one_minute_do_not_add_up():
     ]
     result = plan([*steps, *alike(4)])
     assert (max(result.before.peaks["db"]), max(result.after.peaks["db"])) == (4, 1)
+
+
+def test_long_jobs_do_not_start_last_for_a_slightly_lower_peak():
+    rng = Random(0)
+    jobs = [nightly(str(n), [6 * 22 ** rng.random()], range(0, 240, 5)) for n in range(60)]
+    night = Night(jobs=jobs, seconds=0)
+    peak, length = peak_and_length(night, plan_night(night).delays)
+    greedy_peak, greedy_length = peak_and_length(night, greedy(night))
+    assert peak <= greedy_peak
+    assert length <= 1.05 * greedy_length
+
+
+def test_one_very_long_job_does_not_let_the_others_end_late():
+    rng = Random(0)
+    jobs = [nightly(str(n), [6 * 22 ** rng.random()], range(0, 240, 5)) for n in range(60)]
+    night = Night(jobs=[*jobs, nightly("backup", [600], range(0, 240, 5))], seconds=0)
+    length, greedy_length = (
+        peak_and_length(Night(jobs=jobs), delays)[1]
+        for delays in (plan_night(night).delays, greedy(night))
+    )
+    assert length <= 1.05 * greedy_length
+
+
+def test_spare_hours_are_not_used():
+    result = plan([nightly(name, [10], range(0, 240, 5)) for name in "abc"])
+    assert (max(result.after.peaks["db"]), max(result.after.ends)) == (1, 150)
+
+
+def test_a_deadline_of_a_follower_limits_its_upstream():
+    follower = nightly("report", [20], upstream=("load",), is_follower=True, deadlines=done_by(40))
+    result = plan([*alike(3), nightly("load", [10], HOUR), follower])
+    assert result.delays.get("load", 0) <= 10
+    assert (max(result.after.peaks["db"]), result.after.deadlines) == (1, {"morning": 1})

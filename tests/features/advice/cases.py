@@ -15,6 +15,7 @@ CASES = {
     "plan_night": Case("night/plan", {"jobs": ["$job"]}),
     "apply_night": Case("night/apply", {"moves": []}),
     "read_night": Case("night/$new_batch"),
+    "undo_night": Case("night/$new_batch/undo"),
     "undo_balance": Case("balance/undo", {"batch": "$new_batch"}),
     "job_recommendations": Case("jobs/$job/recommendations"),
     "preview_recommendations": Case("jobs/$job/recommendations/preview"),

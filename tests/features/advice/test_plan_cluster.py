@@ -63,7 +63,7 @@ def test_a_plan_lowers_the_peak_and_every_period_gets_one_run(tmp_path, target):
         assert peak_of_next_periods() <= JOBS / 2
         (predicted,) = node.request("GET", f"/api/v1/night/{done['batch']}")["predicted"].values()
         assert predicted <= JOBS / 2
-        node.request("POST", "/api/v1/balance/undo", json={"batch": done["batch"]})
+        node.request("POST", f"/api/v1/night/{done['batch']}/undo")
         assert peak_of_next_periods() >= JOBS - 1
     for number in range(JOBS):
         periods = sorted(period for path, period, _ in received if path == f"/{number}")

@@ -151,13 +151,11 @@ async def test_a_freed_plan_lists_what_it_reverses(pipeline):
     assert plan["reversed"][0] == {"job": "default/report", "after": "default/a"}
 
 
-async def test_no_plan_moves_a_chain_that_shares_one_schedule(pipeline):
+async def test_balance_moves_no_chain_that_shares_one_schedule(pipeline):
     window = {"window": "1h", "window_start": "fixed"}
     await pipeline.add("extract", "0 2 * * *", **window)
     for name in "abcdef":
         await pipeline.add(f"{name}-follower", None, dependencies=["extract"], **window)
         await pipeline.add(f"{name}-single", "0 2 * * *", **window)
-    night = await pipeline.call("night/plan", {"hours": "01:00-04:00"})
-    assert {move["job"].partition("-")[2] for move in night["moves"]} == {"single"}
     moves = (await pipeline.call("balance"))["moves"]
     assert {move["job_name"].partition("-")[2] for move in moves} == {"single"}

@@ -1,0 +1,137 @@
+"""Decides when a planned night ends.
+
+The peak alone always favors a later end, because long jobs that start last run outside the hours
+that the others share. The end is therefore limited first, and the peak is lowered within it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from analytics.planning.model import NightModel
+from analytics.planning.night import Night
+from analytics.planning.placement import place, placement_order
+from analytics.planning.problem import TOLERANCE, Floats, Problem
+from analytics.planning.replay import replay, usual_peak
+
+SIMILAR_PEAK: Final = 1.03
+"""A peak up to this multiple of another is worth an earlier end."""
+BISECTIONS: Final = {60: 6, 500: 2}
+"""How many earlier ends are tried, by the most jobs. The peak of a large night rises with any."""
+
+
+def with_earliest_end(night: Night, model: NightModel) -> Problem:
+    """Return a model's problem, limited to the earliest end that allows a peak near the lowest."""
+    if night.peak or not model.start_times:  # under a given peak, the costs favor an early end
+        return model.problem
+    search = _EndSearch(night, model)
+    steps = next((steps for most, steps in BISECTIONS.items() if len(model.lengths) <= most), 0)
+    low, high = search.first_end, search.latest_end()
+    if not (steps or model.problem.limits):
+        return search.ending_by(high)
+    # The room for slow runs can rule out the simplest plan, which must then not be the better one.
+    simplest_end, peaks = search.simplest_end(), search.peaks_by(high)
+    if high < simplest_end and not _is_similar(peaks, search.peaks_of(search.simplest)):
+        high, peaks = simplest_end, search.peaks_by(simplest_end)
+    if peaks is None:  # the turns at a semaphore need more time
+        return model.problem
+    for _ in range(steps):
+        middle = (low + high) / 2
+        if _is_similar(search.peaks_by(middle), peaks):
+            high = middle
+        else:
+            low = middle
+    return search.ending_by(high)
+
+
+class _EndSearch:
+    """Plans a night with different ends. A job's end includes the room for its slow runs.
+
+    Attributes:
+        simplest: the plan that places the longest jobs first.
+        earliest: the plan in which each job starts as early as it may.
+        first_end: the earliest time by which any job can end.
+    """
+
+    def __init__(self, night: Night, model: NightModel):
+        self._night, self._model = night, model
+        self.simplest = _longest_first(model)
+        self.earliest = model.problem.earliest_plan(self.simplest)
+        self._ends = {
+            index: starts + _slow_length(model.lengths[index])
+            for index, starts in model.start_times.items()
+        }
+        self.first_end = float(min(ends[0] for ends in self._ends.values()))
+        # One very long job starts first anyway, and is no reason for the others to end late.
+        self._delayed = [each for each in self._ends if self.simplest[each] > self.earliest[each]]
+
+    def simplest_end(self) -> float:
+        ends = (self._ends[index][self.simplest[index]] for index in self._delayed)
+        return float(max(ends, default=self.first_end))
+
+    def latest_end(self) -> float:
+        """Return how late the night may end: with its hours, or with the simplest plan."""
+        starts, lengths = self._model.start_times, self._model.lengths
+        if self._night.has_finish_time:
+            return float(max(ends[-1] for ends in self._ends.values()))
+        nights = [starts[index][self.simplest[index]] + lengths[index] for index in self._delayed]
+        usual_end = np.max(nights, axis=0).mean() if nights else 0
+        return float(max(usual_end, *(times[-1] for times in starts.values())))
+
+    def ending_by(self, end: float) -> Problem:
+        """Return the problem in which each job ends by a time, or starts as early as it may."""
+        last = [*self.earliest]
+        for index, ends in self._ends.items():
+            last[index] = max(last[index], int(ends.searchsorted(end + TOLERANCE)) - 1)
+        return replace(self._model.problem, last_options=last)
+
+    def peaks_by(self, end: float) -> Floats | None:
+        return self.peaks_of(place(self.ending_by(end)))
+
+    def peaks_of(self, plan: list[int]) -> Floats | None:
+        """Return the peaks by which plans are compared, or None if the plan exceeds a limit."""
+        problem = self._model.problem
+        if problem.exceeded(plan):
+            return None
+        replayed = replay(self._night, self._model.delays(plan)).peaks
+        # A higher peak at another time of day must not hide that the moved jobs crowd together.
+        moved = Problem([]).loads()
+        for task, option in zip(problem.tasks, plan, strict=True):
+            if option != task.costs.argmin():
+                task.add_to(moved, option)
+        return np.array([[usual_peak(own), moved[name].max()] for name, own in replayed.items()])
+
+
+def _is_similar(peaks: Floats | None, lowest: Floats | None) -> bool:
+    if peaks is None or lowest is None:
+        return peaks is not None
+    return bool((peaks <= SIMILAR_PEAK * lowest + TOLERANCE).all())
+
+
+def _slow_length(lengths: Floats) -> float:
+    """Return the room that a job needs before the end. An erratic one may get slower still."""
+    median, slow = np.quantile(lengths, [0.5, 0.95])
+    return float(slow + (slow - median))
+
+
+def _longest_first(model: NightModel) -> list[int]:
+    """Place the usual run of each task, the longest first, at the earliest least loaded time."""
+    problem = model.problem
+    plan, followers = problem.latest_plan(), problem.followers()
+    loads = problem.loads()
+    order = placement_order(problem)
+    if not (problem.order or followers):  # otherwise, a task must be placed before those after it
+        order.sort(key=lambda index: -float(np.median(model.lengths[index])))
+    for index in order:
+        task = problem.tasks[index]
+        usual = {name: load * (load >= load.max() / 2) for name, load in task.usage.items()}
+        highest = np.zeros(len(task.costs))
+        for name, profile in usual.items():
+            highest += (loads[name][task.slots(name)] * (profile > 0)).max(axis=(1, 2))
+        plan[index] = min(problem.allowed(index, plan, followers), key=highest.round().__getitem__)
+        rounded = {name: (profile > 0) * profile.max() for name, profile in usual.items()}
+        replace(task, usage=rounded).add_to(loads, plan[index])
+    return plan
