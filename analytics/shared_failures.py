@@ -14,7 +14,7 @@ from analytics.findings import resolved
 from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
-from engine.model.runs.cause import Cause
+from engine.model.runs.vague_text import names_nothing
 
 if TYPE_CHECKING:
     from engine.history.export.reader import FailureRow
@@ -57,9 +57,9 @@ def shared_failures(
     by_streak: dict[tuple[str, JobId, Instant | None], list[FailureRow]] = defaultdict(list)
     for failure in failures:
         job, server = failure.job_id, servers.get(failure.job_id, "")
-        cause = Cause(failure.cause, failure.cause_line)
-        if job in namespaces and cause.masked and (server or cause.is_explained):
-            key = f"{namespaces[job]}/{server}/{cause.masked}"
+        is_symptom = failure.has_only_status or names_nothing(failure.cause)
+        if job in namespaces and failure.cause and (server or not is_symptom):
+            key = f"{namespaces[job]}/{server}/{failure.cause}"
             by_streak[key, job, failure.recovered_us].append(failure)
     by_cause: dict[str, list[_Streak]] = defaultdict(list)
     for (key, job, _), own in by_streak.items():

@@ -13,7 +13,8 @@ class Rule(NamedTuple):
 
     It is recognized by status code or, failing that, by the error message. If `is_conclusive`, the
     message counts whatever the status code is. A rule that `needs_target` is not applied to a line
-    of a command's log, where its words usually mean something else.
+    of a command's log, where its words usually mean something else. One without `has_fix` only
+    points to the output.
     """
 
     category: str
@@ -23,6 +24,7 @@ class Rule(NamedTuple):
     pattern: str = r"(?!)"
     is_conclusive: bool = False
     needs_target: bool = False
+    has_fix: bool = True
 
 
 RULES: Final = (
@@ -126,6 +128,7 @@ RULES: Final = (
         "Read the command's output",
         "The command exited with an error.",
         pattern=r"exit(?:ed)? |exit code|signal|killed|out of memory",
+        has_fix=False,
     ),
     Rule(
         "target",

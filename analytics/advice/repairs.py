@@ -167,41 +167,52 @@ def _retry_span(policy: RetryPolicy) -> float:
     return sum(waits)
 
 
-def _suggest_longer_timeout(case: FailingJob) -> Iterator[Repair]:
-    """Suggest a longer timeout if some runs time out and successful runs come close to it."""
-    slow = [failure for failure in case.failures if _is_timeout(failure)]
+def _suggest_for_timeouts(case: FailingJob) -> Iterator[Repair]:
+    """Name the timeout that runs reach. Suggest a longer one unless successes are far from it."""
+    slow = [failure for failure in case.failures if _is_timeout(failure, case.spec)]
     runs = case.baseline.current_runs(case.runs)
     took = runs.duration_ms[runs.succeeded & (runs.attempts == 1)]
-    if not slow or not len(took):
+    if not slow:
         return
-    longest_us, limit_us = float(np.quantile(took, 0.99)) * 1e3, case.spec.timeout_us
-    most_us = timeout_us_max(case.spec.target)
-    if longest_us < NEAR_TIMEOUT_FRACTION * limit_us or limit_us >= most_us:
-        return
+    limit_us, most_us = case.spec.timeout_us, timeout_us_max(case.spec.target)
+    counts = len(slow), len(case.failures)
     description = (
         f"{len(slow)} of {len(case.failures)} failures reached the timeout of "
-        f"{format_duration(limit_us)}, and successful runs take up to "
-        f"{longest_us / 1e6:.1f} s."
+        f"{format_duration(limit_us)}"
     )
+    if len(took):
+        longest_us = float(np.quantile(took, 0.99)) * 1e3
+        description += f", and successful runs take up to {longest_us / 1e6:.1f} s."
+    else:
+        longest_us = limit_us
+        description += ", and no recent run shows how long the job needs."
     if shift := case.baseline.describe_shift():
         description += f" Only the runs since the job's {shift} were counted."
-    change = {"timeout": longer_timeout(limit_us, longest_us, most_us)}
-    yield Repair(
-        "Increase the timeout", description, "time", "high", len(slow), len(case.failures), change
-    )
+    if limit_us >= most_us:
+        description += " The timeout cannot be longer."
+        yield Repair("Shorten or split the job's work", description, "time", "medium", *counts)
+    elif longest_us < NEAR_TIMEOUT_FRACTION * limit_us:
+        description += " More time helps only if the work has grown."
+        yield Repair("Find out what the job waits for", description, "time", "medium", *counts)
+    else:
+        change = {"timeout": longer_timeout(limit_us, longest_us, most_us)}
+        yield Repair("Increase the timeout", description, "time", "high", *counts, change)
 
 
-def _is_timeout(failure: FailureRecovery) -> bool:
-    """Return whether the attempt timed out. A timeout in its log is not that of the job."""
+def _is_timeout(failure: FailureRecovery, spec: JobSpec) -> bool:
+    """Return whether a run reached the job's timeout, and not one of its target or its program."""
     rule = rule_for(failure.status_code, failure.error)
-    return rule is not None and rule.category == "time"
+    took_long_enough = (failure.duration_ms or 0) * 1e3 >= NEAR_TIMEOUT_FRACTION * spec.timeout_us
+    return rule is not None and rule.category == "time" and took_long_enough
 
 
 def _suggest_by_cause(case: FailingJob) -> Iterator[Repair]:
     """Suggest fixes based on the status codes and causes of the failures."""
     total = len(case.failures)
     rules = (
-        rule_for(run.status_code, run.error, run.cause_line, run.method) for run in case.failures
+        rule_for(run.status_code, run.error, run.cause_line, run.method)
+        for run in case.failures
+        if not _is_timeout(run, case.spec)
     )
     for rule, count in Counter(filter(None, rules)).most_common():
         description = f"{rule.description} {count} of {total} failures point to this cause."
@@ -213,6 +224,6 @@ _PRIORITIES: Final = ("high", "medium", "low")
 _RULES: Final[tuple[Callable[[FailingJob], Iterator[Repair]], ...]] = (
     _suggest_rollback,
     _suggest_retry_policy,
-    _suggest_longer_timeout,
+    _suggest_for_timeouts,
     _suggest_by_cause,
 )

@@ -16,8 +16,8 @@ from engine.model.credentials.redaction import HIDDEN
 from engine.model.events.event import JOB_SUCCEEDED, matches_event_type
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import Job
+from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.attempt_trace import with_replaced_error
-from engine.model.runs.cause import FALSE_CONDITION
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
@@ -154,7 +154,7 @@ async def reported_result(
     view: View, request: Request, result: AttemptResult, logs: LogStore | None = None
 ) -> AttemptResult:
     """Check and redact a result that a worker or a target has reported through the API."""
-    if request.checks_response or result.has_cause_line:
+    if request.checks_response or result.may_have_error_lines:
         from engine.dispatch.response_check import checked_result  # few jobs need it
 
         result = await asyncio.to_thread(checked_result, request, result, logs)

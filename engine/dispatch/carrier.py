@@ -37,6 +37,7 @@ from engine.dispatch.replies import (
     describe_error,
 )
 from engine.dispatch.target_names import job_target_name
+from engine.dispatch.timeout_text import within_timeout
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -311,9 +312,8 @@ class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
 
     def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result of an attempt that timed out."""
-        waited_s = request.job.spec.timeout_us / 1e6
         awaited = "answer" if attempt.reached else "connection"
-        reason = f"no {awaited} within {waited_s:.1f} s"
+        reason = f"no {awaited} {within_timeout(request.job.spec.timeout_us)}"
         return attempt.finish(EMPTY_REPLY, reason, AttemptOutcome.TIMEOUT)
 
     async def _send_attempt(self, request: Request, attempt: AttemptProgress) -> Reply:

@@ -13,7 +13,7 @@ from msgspec import UNSET, structs
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request, TargetRejection, WorkerLimits
 from engine.dispatch.hooks import DispatchHooks
-from engine.dispatch.new_cause import with_new_cause
+from engine.dispatch.new_errors import with_new_errors
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.response_metrics import with_job_metrics
 from engine.dispatch.secrets.redactor import redact_result
@@ -36,7 +36,7 @@ def checked_result(
     result = structs.replace(result, whole=UNSET)
     if logs:
         with contained("job", request.job.id):
-            result = with_new_cause(request.job.id, result, logs)
+            result = with_new_errors(request.job.id, result, logs)
     if spec.metrics and not result.lease:
         try:
             result = with_job_metrics(spec, result, whole, logs)

@@ -25,6 +25,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
 from engine.dispatch.secrets.redactor import log_protocol_failure
+from engine.dispatch.timeout_text import within_timeout
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 if TYPE_CHECKING:
@@ -106,7 +107,7 @@ class RunningAttempts:
                 needs_check = taken.request.checks_response
                 if protocol in LOG_PROTOCOLS:
                     result = result_of(finished)
-                    needs_check |= result.has_cause_line
+                    needs_check |= result.may_have_error_lines
                 if needs_check and not is_judged:
                     self._check_response(taken, result_of(result))
                     continue
@@ -120,7 +121,7 @@ class RunningAttempts:
             self._waiting.done(taken)
 
     def _check_response(self, taken: QueuedAttempt, result: AttemptResult) -> None:
-        """Hold an attempt until its response has been checked, or its cause compared."""
+        """Hold an attempt until its response has been checked, or its log compared."""
         attempt = result.execution_id, result.attempt
 
         def judged(result: AttemptResult) -> None:
@@ -147,7 +148,8 @@ class RunningAttempts:
         results = []
         for taken in [self.attempts.pop(key) for key in overdue]:
             self.abort(taken)
-            reason = "the protocol did not end the attempt within the job's timeout"
+            limit = within_timeout(taken.request.job.spec.timeout_us)
+            reason = f"the protocol did not end the attempt {limit}"
             ended = self._reports.failure_result(taken, reason, AttemptOutcome.TIMEOUT)
             results.append(structs.replace(ended, started_us=taken.started_us))
         return results

@@ -15,6 +15,7 @@ from msgspec import structs
 from engine.logs.frames import END, Mark, Stream, encode_frame, encode_text
 from engine.logs.store import LogId, LogStore
 from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary
+from engine.model.runs.stack import Stack
 
 FRAME_BYTES: Final = 1 << 20
 FLUSH_S, FLUSH_S_MAX = 0.2, 10.0
@@ -144,15 +145,24 @@ class LogWriter:
             )
 
     async def finish(
-        self, report: AttemptReport = NO_REPORT, *, finds_cause: bool = False
+        self,
+        report: AttemptReport = NO_REPORT,
+        *,
+        finds_cause: bool = False,
+        stack: Stack | None = None,
     ) -> AttemptReport:
-        """Close the log. Return a report with its size and, if asked, the cause of the failure."""
+        """Close the log. Return a report with its size and, if asked, the cause of the failure.
+
+        `stack` is the exception that the command recorded, if any.
+        """
         self.close()
         if self._file is None or self._closing is None:
             return report
         await asyncio.shield(asyncio.wrap_future(self._closing))
         report = self._file.with_size(report)
-        return await asyncio.to_thread(self._file.with_cause, report) if finds_cause else report
+        if not finds_cause:
+            return report
+        return await asyncio.to_thread(self._file.with_cause, report, stack)
 
 
 class _FrameSink:
@@ -266,16 +276,16 @@ class _FrameSink:
         reason = self._obstacle or "the disk could not be written"
         return report.with_warnings(f"{self.missing:,} bytes of the log are missing: {reason}")
 
-    def with_cause(self, report: AttemptReport) -> AttemptReport:
-        """Add the line that explains the failure, unless the log's end could not be stored."""
-        from engine.logs.cause_scan import find_cause_line  # only failures need it
+    def with_cause(self, report: AttemptReport, stack: Stack | None) -> AttemptReport:
+        """Add the block that explains the failure, unless the log's end could not be stored."""
+        from engine.logs.cause_scan import find_cause  # only failures need it
 
         with suppress(OSError):
             if self._is_open and not self._gap and (reader := self.store.open(self._log)):
                 with reader:
-                    line = find_cause_line(reader)
-                if line:
+                    block = find_cause(reader, stack)
+                if block:
                     return structs.replace(
-                        report, cause_line=line.text, cause_line_number=line.number
+                        report, cause_line=block.text, cause_line_number=block.number
                     )
         return report

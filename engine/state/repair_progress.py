@@ -142,7 +142,7 @@ def finish_item(state: State, event: ExecutionEnded) -> None:
     """Record the result of a repair's run."""
     repair = state.work.repairs[event.execution.repair or ""]
     item = repair.items[event.execution.full_context.work]
-    reason = "" if event.status is Status.SUCCESS else event.cause.line[:REASON_MAX]
+    reason = "" if event.status is Status.SUCCESS else event.cause_for_state[:REASON_MAX]
     store_item(state, repair, structs.replace(item, state=_RESULTS[event.outcome], reason=reason))
 
 

@@ -18,6 +18,7 @@ from app.console.widgets.format import (
 )
 from app.console.widgets.reasons import link_reason
 from pages.executions.failure import show_cause
+from pages.executions.fix_link import fix_link
 from pages.executions.run_details import imported_under, is_synthetic
 from pages.executions.run_table import FAILED, duration_ns, warnings_label
 from pages.executions.shown_run import RunSteps, ShownRun, read_run
@@ -64,8 +65,7 @@ def run_outcome(console: Console, shown: ShownRun, work: types.Work | None) -> N
                 console.link(describe_code(code), "job", id=execution["job_id"], **view)
             has_failed = execution["status"] in FAILED and not is_handled(work)
             if has_failed and imported_under(execution) is None:
-                view = {"job_tab": "Runs", "runs_view": "Troubleshoot"}
-                console.link("Show suggested fixes", "job", id=execution["job_id"], **view)
+                fix_link(console, execution, is_workflow=bool(shown.steps))
         if shown.steps:
             _workflow_notes(console, shown.steps)
         run_warnings(execution)

@@ -12,7 +12,8 @@ from analytics.charts.units import format_metric, milliseconds
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from engine.model.runs.cause import LOG_METHODS, cause_in_response
+from engine.model.runs.cause import LOG_METHODS
+from engine.model.runs.released_causes import cause_in_response
 from engine.model.runs.stack import frame_in
 from pages.changes.changes import new_columns
 from pages.executions.run_output import show_text

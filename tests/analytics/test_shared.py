@@ -18,7 +18,8 @@ JOBS = "abcdefgh"
 
 
 def failure(job, at_us, line=NO_DATABASE, recovered_us=None):
-    return FailureRow(job, f"exe_{at_us}", at_us, *Cause.of_line(line), recovered_us)
+    cause = Cause.of_line(line)
+    return FailureRow(job, f"exe_{at_us}", at_us, cause.masked, cause.line, recovered_us)
 
 
 def outages(failures, runs=30, namespaces=(), servers=()):

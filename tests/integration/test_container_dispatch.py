@@ -162,7 +162,8 @@ def test_a_timed_out_container_is_stopped_and_its_output_is_kept(
     result = node.run(ends, timeout="2s")
     assert result.outcome is AttemptOutcome.TIMEOUT
     assert (result.error, result.response) == (
-        "did not finish within 2.0 s; it was terminated, and exited with a success status",
+        "did not finish within the job's timeout of 2s; "
+        "it was terminated, and exited with a success status",
         "one\n",
     )
     assert not podman.containers(), "another attempt would take it for well done"

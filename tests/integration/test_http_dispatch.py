@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import re
 import socket
 import threading
 import time
@@ -228,9 +227,7 @@ def test_credentials_are_sent_but_not_recorded(
 def test_a_slow_target_times_out(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/slow"}, timeout="200ms")
     assert result.outcome is AttemptOutcome.TIMEOUT
-    match = re.fullmatch(r"no answer within (\d+\.\d) s", result.error)
-    assert match, result.error
-    assert float(match[1]) >= 0.2
+    assert result.error == "no answer within the job's timeout of 200ms"
 
 
 def test_a_huge_response_is_truncated_and_its_status_decides_the_outcome(

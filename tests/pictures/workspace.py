@@ -32,7 +32,10 @@ RECENT_RUNS: Final = {
     "long-crawl": (30, 25.0, "success"),
 }
 """Interval in seconds, duration in seconds and final status of each demo job."""
-ERRORS: Final = {"broken-webhook": "HTTP 503", "slow-report": "no answer within 2.0 s"}
+ERRORS: Final = {
+    "broken-webhook": "HTTP 503",
+    "slow-report": "no answer within the job's timeout of 2s",
+}
 
 CRONTAB: Final = """\
 MAILTO=ops@example.com

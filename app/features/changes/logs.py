@@ -14,6 +14,7 @@ from app.features.logs.new_lines import LogComparison, find_new_lines
 from app.node.services import Services
 from engine.logs.store import COMPARED_RUNS
 from engine.model.runs.cause import LOG_METHODS
+from engine.model.runs.cause_block import is_in_block
 from engine.model.runs.log_text import plain_line
 
 LOGS_MAX: Final = 20
@@ -74,14 +75,14 @@ async def read_step_log(
 def log_change(log: StepLog) -> Iterator[Change]:
     """Yield a change if a log has new lines, other than the error and traceback that end it."""
     texts = [plain_line(line["text"]) for line in log.lines]
-    cause = log.run.get("cause_line", "").rstrip("…")
+    cause = log.run.get("cause_line", "")
     end = len(texts)
     if log.run["status"] != "success":  # chained exceptions and messages of several lines follow
         end = next((index for index, text in enumerate(texts) if text.startswith(_TRACEBACK)), end)
     lines = [
         line
         for line, text in zip(log.lines[:end], texts, strict=False)
-        if not (cause and text.strip().startswith(cause))
+        if not is_in_block(text, cause)
     ]
     if not lines:
         return

@@ -15,7 +15,7 @@ from engine.dispatch.commands import Ran, order_of
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.command import result_of_run
 from engine.history.storage.run_rows import imported_by
-from engine.logs.cause_scan import find_cause_line
+from engine.logs.cause_scan import find_cause
 from engine.logs.reader import LogReader
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution, Part, Status, Trigger
@@ -114,6 +114,6 @@ def _with_log(result: StepResult, at_us: Instant) -> AttemptReport:
     if not result.log:
         return result.report
     report = structs.replace(result.report, log=LogSummary(size_bytes=len(result.log.encode())))
-    if result.has_failed and (line := find_cause_line(LogReader.of_text(result.log, at_us))):
-        return structs.replace(report, cause_line=line.text, cause_line_number=line.number)
+    if result.has_failed and (block := find_cause(LogReader.of_text(result.log, at_us))):
+        return structs.replace(report, cause_line=block.text, cause_line_number=block.number)
     return report

@@ -6,6 +6,7 @@ import orjson
 
 from app.features.notifications.alerts import recorded_job
 from engine.history.queries.recent_failures import PastFailure
+from engine.model.jobs.success_condition import FALSE_CONDITION
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     AttemptOutcome,
@@ -60,6 +61,7 @@ def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSki
         finished_us=ended_us,
         status_code=failure.status_code,
         error=failure.error,
+        is_definite=failure.error.startswith(FALSE_CONDITION),
         report=AttemptReport(cause_line=failure.cause_line),
     )
     return ExecutionEnded(

@@ -20,6 +20,7 @@ from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, WholeResponse
+from engine.model.runs.http_errors import status_error
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 from engine.model.workflows.step_output import output_text, unavailable
 from engine.state.messages.executions import ExecutionEnded
@@ -186,7 +187,7 @@ def with_answer(
     status = result.status_code if verdict.status is None else verdict.status
     error = verdict.error
     if error is None and verdict.status is not None and job.spec.target is None:
-        error = "" if succeeded(status, job.spec.webhook.success_codes) else f"HTTP {status}"
+        error = "" if succeeded(status, job.spec.webhook.success_codes) else status_error(status)
     fields = structs.asdict(result) | {"status_code": status}
     if verdict.body is not None:
         whole = text_response(verdict.body, headers=result.whole.headers if result.whole else None)

@@ -10,7 +10,7 @@ from analytics.replay.recording import Recording
 from analytics.replay.step_names import COMMAND_METHOD
 from app.features.replay.schemas import RunDifference
 from engine.core.failure_text import beyond_error
-from engine.model.runs.cause import cause_in_response
+from engine.model.runs.released_causes import cause_in_response
 
 DIFFERENCES_MAX: Final = 100
 _FIELDS: Final[Mapping[str, tuple[Literal["cause", "result", "detail"], str]]] = {

@@ -17,6 +17,7 @@ from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.grace_period import grace_us
 from engine.model.jobs.success_condition import reads_body
 from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.signals import killing_signal
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
@@ -162,7 +163,9 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     def has_failed_by_itself(self, command: Line) -> bool:
         """Return whether the command chose to fail, so that the cause is in its log."""
         is_interrupted = self.error or self.timed_out or self.exit_status is None
-        return not is_interrupted and self.exit_status not in command.success_codes
+        if is_interrupted or killing_signal(self.exit_status):
+            return False
+        return self.exit_status not in command.success_codes
 
 
 class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):

@@ -7,7 +7,7 @@ import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -30,8 +30,15 @@ class _Withheld(Exception):
     """A file must not be stored. The message gives the reason."""
 
 
-def store_files(folder: Path, secrets: Sequence[str], save: SaveContent) -> list[StoredFile]:
-    """Store the files below a folder, and return them with those that were withheld. It blocks."""
+class ResultFiles(NamedTuple):
+    """A command's files, including those that were withheld, and its stack without secrets."""
+
+    files: list[StoredFile]
+    stack: Stack | None
+
+
+def store_files(folder: Path, secrets: Sequence[str], save: SaveContent) -> ResultFiles:
+    """Store the files below a folder. It blocks."""
     return _Collector(folder, secrets, save).collect()
 
 
@@ -45,12 +52,13 @@ class _Collector:
         self._save = save
         self._owner = folder.lstat().st_uid
         self._bytes_left = limits.RUN_FILES_SIZE.maximum
+        self._stack: Stack | None = None
 
-    def collect(self) -> list[StoredFile]:
+    def collect(self) -> ResultFiles:
         found = [*islice(self._files(), limits.RUN_FILES.maximum + 1)]
         if len(found) > limits.RUN_FILES.maximum:
             found[-1] = found[-1].withheld(f"it {limits.RUN_FILES.reason}, as do any later ones")
-        return found
+        return ResultFiles(found, self._stack)
 
     def _files(self) -> Iterator[StoredFile]:
         for path, folders, names, descriptor in os.fwalk(self._folder):
@@ -72,6 +80,7 @@ class _Collector:
                 if path == STACK_FILE:
                     content = _redacted_stack(file.read(STACK_BYTES_MAX), self._secrets)
                     digest, size = self._save(self._checked([content])), len(content)
+                    self._stack = msgspec.json.decode(content, type=Stack)
                 else:
                     digest, size = self._save(self._checked(chunks_of(file))), file.tell()
         except _Withheld as reason:

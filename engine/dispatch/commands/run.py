@@ -317,7 +317,9 @@ class _Attempt:
         if self._has_gap and self.order.tolerates_gaps:
             report = report.with_warnings(_METRICS_WARNING)
         finds_cause = ran.has_failed_by_itself(self.command)
-        return structs.replace(ran, report=await self._log.finish(report, finds_cause=finds_cause))
+        stack = self._workspace.stack if self._workspace else None
+        report = await self._log.finish(report, finds_cause=finds_cause, stack=stack)
+        return structs.replace(ran, report=report)
 
 
 async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport:

@@ -24,7 +24,7 @@ from engine.logs.writer import LogWriter
 from engine.model.jobs.code import notebook_of
 from engine.model.jobs.job import UPSTREAM_VARIABLE
 from engine.model.runs.report import FILES_VARIABLE, AttemptReport
-from engine.model.runs.stack import STACK_VARIABLE
+from engine.model.runs.stack import STACK_VARIABLE, Stack
 from engine.model.targets.command import Command
 
 CODE_VARIABLE: Final = "CHRONOS_CODE"
@@ -62,6 +62,7 @@ class Workspace:
 
     Attributes:
         error: why the folders could not be created, if they could not.
+        stack: the exception that the command recorded, once its files have been stored.
     """
 
     def __init__(self, owner: Workspaces, order: Order, base: Path, account: Account):
@@ -73,6 +74,7 @@ class Workspace:
         self._variables: list[str] = []
         """The variables whose folders exist."""
         self.error = ""
+        self.stack: Stack | None = None
 
     def _folder(self, variable: str) -> Path:
         return Path(f"{self._base}.{_FOLDERS[variable]}")
@@ -205,9 +207,8 @@ class Workspace:
             save = partial(self._source.save, self._order) if knows_secrets else _cannot_check
             secrets = self._order.redacted_texts
             try:
-                return report.with_files(
-                    await asyncio.to_thread(store_files, folder, secrets, save)
-                )
+                files, self.stack = await asyncio.to_thread(store_files, folder, secrets, save)
+                return report.with_files(files)
             except OSError as error:
                 return report.with_warnings(f"{FILES_VARIABLE} cannot be read: {error.strerror}")
         self._variables.remove(FILES_VARIABLE)

@@ -18,6 +18,7 @@ from engine.dispatch.http.redirects import merge_redirected_results
 from engine.dispatch.http.status_check import with_remaining_timeout
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.secrets.redactor import redact_result
+from engine.dispatch.timeout_text import within_timeout
 from engine.model.jobs.job import WebhookAuth
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
@@ -172,7 +173,7 @@ class Logins:
             self._set_deadline(login, now_us)
             return
         self._forget(login)
-        reason = f"not logged in within {waited_us / 1e6:.1f} s"
+        reason = f"not logged in {within_timeout(login.request.job.spec.timeout_us)}"
         self._end(login, reason, AttemptOutcome.TIMEOUT)
 
     def _forget(self, login: _Login) -> None:

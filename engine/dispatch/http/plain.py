@@ -423,7 +423,8 @@ class PlainHttp:
         is_late = bool(exchange.connect_by_us) and now_us >= exchange.connect_by_us
         if is_over or is_late:
             has_status = exchange.answer.head is not None
-            failure = timed_out(total_us, reached=exchange.sent_us > 0, has_status=has_status)
+            timeout_us, reached = exchange.request.job.spec.timeout_us, exchange.sent_us > 0
+            failure = timed_out(total_us, timeout_us, reached=reached, has_status=has_status)
             self._drop_idle_since(exchange)
             self.fail_exchange(exchange, failure)
         elif exchange.addresses and now_us >= exchange.next_address_us:

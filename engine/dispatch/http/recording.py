@@ -21,11 +21,13 @@ from engine.dispatch.http.response_headers import (
     retry_after_wait_us,
 )
 from engine.dispatch.response_capture import http_response, with_response
+from engine.dispatch.timeout_text import within_timeout
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.compatibility import Behavior
 from engine.model.jobs.job import NO_RETRY_POLICY, Job
 from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
+from engine.model.runs.http_errors import status_error
 
 _encode = msgspec.json.Encoder().encode
 _decode = msgspec.json.decode
@@ -34,6 +36,8 @@ AttemptFailure = tuple[AttemptOutcome, str]
 
 STREAM_BYTES_MIN: Final = 1 << 20
 """A longer response to a GET that declares no length is a stream, which need not end."""
+TIMER_TOLERANCE_US: Final = 10_000
+"""How much earlier than its limit libcurl may report a timeout."""
 LOCATION_LENGTH_MAX: Final = 300
 
 PERMANENT_STATUS_CODES: Final = frozenset(
@@ -183,7 +187,7 @@ def _status_error(received: ReceivedResponse, prepared: Prepared, settings: Http
     """Return the error message for an HTTP response with an unsuccessful status code."""
     code, location = received.status, received.notes.location
     if code not in REDIRECTS or not location:
-        return f"HTTP {code}"
+        return status_error(code)
     is_followed = follows_redirects_for(prepared.webhook, settings)
     followed = "it was not followed" if is_followed else "redirects are not followed"
     location = redacted_url(location)
@@ -192,12 +196,18 @@ def _status_error(received: ReceivedResponse, prepared: Prepared, settings: Http
     return f"HTTP {code} to {location}; {followed}"
 
 
-def timed_out(total_us: int, *, reached: bool, has_status: bool = False) -> AttemptFailure:
-    """Return the outcome and error message for an HTTP attempt that timed out."""
+def timed_out(
+    total_us: int, timeout_us: int, *, reached: bool, has_status: bool = False
+) -> AttemptFailure:
+    """Return the outcome and error of an HTTP attempt that timed out after `total_us`."""
+    limit = within_timeout(timeout_us)
+    # The node's own limit for connecting can end an attempt before the job's timeout does.
+    if not reached and total_us < timeout_us - TIMER_TOLERANCE_US:
+        limit = f"within the node's connection timeout of {total_us / 1e6:.1f} s"
     if has_status:
-        return AttemptOutcome.TIMEOUT, f"the response did not end within {total_us / 1e6:.1f} s"
+        return AttemptOutcome.TIMEOUT, f"the response did not end {limit}"
     awaited = "answer" if reached else "connection"
-    return AttemptOutcome.TIMEOUT, f"no {awaited} within {total_us / 1e6:.1f} s"
+    return AttemptOutcome.TIMEOUT, f"no {awaited} {limit}"
 
 
 @lru_cache(maxsize=1024)

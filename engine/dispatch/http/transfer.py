@@ -145,7 +145,8 @@ class Transfer(msgspec.Struct, eq=False, gc=False):
             error = pycurl.E_GOT_NOTHING, "it may have processed the request"
         number, text = error
         if number == pycurl.E_OPERATION_TIMEDOUT:
-            return timed_out(total_us, reached=self.reached, has_status=self.status > 0)
+            timeout_us = self.request.job.spec.timeout_us
+            return timed_out(total_us, timeout_us, reached=self.reached, has_status=self.status > 0)
         message = ": ".join(filter(None, (_ERROR_MESSAGES.get(number), text)))
         return AttemptOutcome.FAILED, message or f"the request failed with libcurl error {number}"
 

@@ -26,13 +26,16 @@ from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.response_capture import text_response, with_response
 from engine.dispatch.target_names import job_target_name
+from engine.dispatch.timeout_text import within_timeout
 from engine.logs.writer import LogWriter
 from engine.model.credentials.redaction import redacted_body
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
+from engine.model.runs.cause import cause_of_signal
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import NO_REPORT, AttemptReport
+from engine.model.runs.signals import killing_signal
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 from engine.model.workflows.step_output import unavailable
@@ -151,6 +154,9 @@ def result_of_run(
     report = ran.report
     if not order.stores_log:  # a worker of release 0.1.4 finds a cause nevertheless
         report = structs.replace(report, cause_line="", cause_line_number=0)
+    elif error and not (ran.timed_out or ran.is_lost) and (name := killing_signal(status)):
+        cause = cause_of_signal(name, ran.memory_bytes)
+        report = structs.replace(report, cause_line=cause.line, cause_line_number=0)
     if ran.cpu_us or ran.memory_bytes:
         report = structs.replace(
             report, cpu_us=ran.cpu_us, peak_memory_bytes=ran.memory_bytes or None
@@ -189,7 +195,7 @@ def error_of(ran: Ran, success_codes: Collection[int], timeout_us: int) -> str:
     'exit status 137, as after SIGKILL'
     """
     if ran.timed_out and ran.began:
-        return f"did not finish within {timeout_us / 1e6:.1f} s; {ran.error or 'it was terminated'}"
+        return f"did not finish {within_timeout(timeout_us)}; {ran.error or 'it was terminated'}"
     if ran.error or not ran.began:
         return ran.error or "the command did not start"
     if ran.exit_status is None:

@@ -28,6 +28,7 @@ from engine.dispatch.carrier import failure_result
 from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
+from engine.dispatch.timeout_text import within_timeout
 from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
@@ -115,6 +116,10 @@ class Reconciler:
         return self._exists or self._may_predate or bool(self.work and self.work.may_exist)
 
     @property
+    def _within_timeout(self) -> str:
+        return within_timeout(self.request.job.spec.timeout_us)
+
+    @property
     def _timeout_s(self) -> float:
         return (self.work or self.request.job.spec).timeout_us / SECOND_US
 
@@ -199,7 +204,7 @@ class Reconciler:
             return failure_result(
                 self._progress, Refusal(error, work.current_reply(), is_final=True)
             )
-        error = f"did not finish within {self._timeout_s:.1f} s; it was terminated"
+        error = f"did not finish {self._within_timeout}; it was terminated"
         error += ", and exited with a success status" if work.has_exited_cleanly else ""
         return _as_own_failure(work, self._interrupted(error, waited_for))
 
@@ -280,7 +285,7 @@ class Reconciler:
                 return self._in_doubt(f"{error}, which may have been stopped at its timeout")
             return self._progress.finish(EMPTY_REPLY, error, AttemptOutcome.LOST)
         cause = self._error or (self.work.waits_for if self.work else "")
-        result = self._interrupted(f"did not start within {self._timeout_s:.1f} s", cause)
+        result = self._interrupted(f"did not start {self._within_timeout}", cause)
         return _as_own_failure(self.work, result) if self.work else result
 
     def _interrupted(self, error: str, cause: str) -> AttemptResult:

@@ -27,7 +27,10 @@ T = TypeVar("T")
 
 
 class FailureRow(NamedTuple):
-    """A failed run. `at_us` is its fire time, and `recovered_us` that of the next success."""
+    """A failed run. `at_us` is its fire time, and `recovered_us` that of the next success.
+
+    `has_only_status` marks a command or a ping whose output names no cause.
+    """
 
     job_id: JobId
     execution_id: ExecutionId
@@ -35,6 +38,7 @@ class FailureRow(NamedTuple):
     cause: str
     cause_line: str
     recovered_us: Instant | None
+    has_only_status: bool = False
 
 
 Rows: TypeAlias = list[tuple[Any, ...]]

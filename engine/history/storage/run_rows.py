@@ -16,7 +16,7 @@ from engine.history.queries.events import EVENT_MAX
 from engine.history.storage.row_values import Row, make_row, to_json
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import JobSpec
-from engine.model.runs.cause import Cause, cause_in_response, cause_of
+from engine.model.runs.cause import Cause, cause_of
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
@@ -116,7 +116,11 @@ def _report_columns(event: ExecutionEnded, method: str) -> Row:
     result, cause = event.result, None
     if event.status in _HAS_CAUSE:
         cause = cause_of(result, method) if result and result.error else Cause.of_line(event.reason)
-    return *(cause or (None, None)), *_usage_columns((result and result.report) or NO_REPORT)
+    return *_cause_columns(cause), *_usage_columns((result and result.report) or NO_REPORT)
+
+
+def _cause_columns(cause: Cause | None) -> Row:
+    return (cause.masked, cause.line) if cause else (None, None)
 
 
 def _usage_columns(report: AttemptReport) -> Row:
@@ -274,10 +278,9 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
     for row_position, run in enumerate(event.runs, position):
         identity, name, namespace, tags = jobs[run.job]
         started, completed = run.started_us, run.completed_us
-        cause = cause_in_response(run.error, "", "") if run.status in _HAS_CAUSE else (None, None)
-        report = reports.get(run.id, NO_REPORT)
-        if report.cause_line and run.status in _HAS_CAUSE:
-            cause = Cause.of_line(report.cause_line)
+        report, cause = reports.get(run.id, NO_REPORT), None
+        if run.status in _HAS_CAUSE:
+            cause = Cause.of_line(report.cause_line or " ".join(run.error.split()))
         rows.append(
             (
                 head[0],
@@ -307,7 +310,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 "RUN" if report.log else "",
                 tags,
                 1,
-                *cause,
+                *_cause_columns(cause),
                 *_usage_columns(report),
                 *(None for _ in _PLAIN_SUCCESS),  # a file has its reasons only as text
             )

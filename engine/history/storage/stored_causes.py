@@ -8,7 +8,7 @@ import duckdb
 
 from engine.history.storage.columns import arrow_table
 from engine.history.storage.schema import Column, Table
-from engine.model.runs.cause import cause_in_response
+from engine.model.runs.released_causes import cause_in_response
 
 FAILURES_MAX: Final = 50_000
 """The most distinct failures to examine, newest first. The cause of older ones is their error."""
@@ -30,7 +30,7 @@ def add_causes(db: duckdb.DuckDBPyConnection) -> None:
     """Fill in `failure_cause` and `cause_line` from each failed run's error and response."""
     db.execute(_FAILURES)
     causes = [
-        (key, *cause_in_response(*(text or "" for text in texts)))
+        (key, *cause_in_response(*(text or "" for text in texts))[:2])
         for key, *texts in iter(db.fetchone, None)
     ]
     if causes:

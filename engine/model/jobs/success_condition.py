@@ -15,13 +15,14 @@ import msgspec
 from engine.model.expressions.errors import CelUnavailable, ExpressionError
 from engine.model.expressions.expression import Work, check, evaluate, referenced_paths
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
-from engine.model.runs.cause import FALSE_CONDITION
 from engine.model.runs.execution import WholeResponse
 from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.validation.reader import Reader, one_of
 from engine.model.workflows.step_output import output_text, typed_output
 
 FIELD: Final = "success_condition"
+FALSE_CONDITION: Final = "the success condition is false: "
+"""How the error of an attempt that does not meet its success condition starts."""
 RESPONSE_NAMES: Final = ("response",)
 _NAMES: Final = (*RESPONSE_NAMES, "metrics", "outputs")
 _RESPONSE_FIELDS: Final = ("status", "headers", "body", "json")

@@ -1,16 +1,19 @@
-"""The cause of a failure: the line that a person would point to, with what varies masked."""
+"""The cause of a failure: the text that a person would point to, with what varies masked."""
 
 from __future__ import annotations
 
 import re
-from contextlib import suppress
+from enum import Enum, auto
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-import msgspec
-
-from engine.model.runs.error_lines import CandidateLine, find_error_line
-from engine.model.runs.log_text import mask, plain_line, plain_lines
+from engine.model.runs.cause_block import SEPARATOR, find_cause_in_text
+from engine.model.runs.execution import AttemptOutcome
+from engine.model.runs.http_errors import response_message, status_error
+from engine.model.runs.log_text import mask
+from engine.model.runs.report import NO_REPORT
+from engine.model.runs.signals import killing_signal
+from engine.model.runs.vague_text import names_nothing
 
 if TYPE_CHECKING:
     from engine.model.runs.execution import AttemptResult
@@ -18,17 +21,20 @@ if TYPE_CHECKING:
 LOG_METHODS: Final = ("RUN", "PING")
 """The request methods of commands and heartbeats, whose response is the excerpt of a log."""
 CAUSE_CHARS_MAX: Final = 300
-FALSE_CONDITION: Final = "the success condition is false: "
-"""How the error of an attempt that does not meet its success condition starts."""
-_HTTP_STATUS: Final = re.compile(r"HTTP \d+")
-_UNEXPLAINED: Final = re.compile(r"exit status \d+(?:$|; the sandbox)|it reported a failure")
 _PROGRAM_NAME: Final = re.compile(r"^(?:psql|pg_\w+): (?=error: )")
 """The clients of PostgreSQL report the same errors, each under its own name."""
-_MESSAGES: Final = [
-    re.compile(rf'"{key}" ?: ?("(?:[^"\\]|\\.)+")', re.IGNORECASE)
-    for key in ("message", "detail", "error_description", "error")
-]
-"""The JSON fields with a message, most specific first. A stored response may be cut off."""
+_PLURAL: Final = re.compile(r"(<n> [a-z]{3,})s\b")
+
+
+class CauseKind(Enum):
+    """How much a cause says about why a run failed."""
+
+    REASON = auto()
+    """It names what went wrong, so jobs that have it are related."""
+    SYMPTOM = auto()
+    """An exit status, a signal, a timeout, a heading or a count. Unrelated jobs can have it."""
+    FALSE_CONDITION = auto()
+    """The work ended normally, but did not meet a condition of its job."""
 
 
 class Cause(NamedTuple):
@@ -36,62 +42,60 @@ class Cause(NamedTuple):
 
     masked: str
     line: str
+    kind: CauseKind = CauseKind.REASON
 
     @classmethod
-    def of_line(cls, line: str) -> Cause:
-        masked = _PROGRAM_NAME.sub("", mask(line[: 4 * CAUSE_CHARS_MAX]))
-        return cls(_shortened(masked), _shortened(line))
+    @lru_cache(maxsize=256)  # an outage repeats one error for many runs
+    def of_line(cls, line: str, kind: CauseKind | None = None) -> Cause:
+        """Return the cause with a text. Without a `kind`, the text itself is judged."""
+        examined = line[: 4 * CAUSE_CHARS_MAX]
+        main, separator, details = _PROGRAM_NAME.sub("", mask(examined)).partition(SEPARATOR)
+        # "Got 1 result" and "Got 10 results" are details of the same failure.
+        masked = main + separator + _PLURAL.sub(r"\1", details)
+        kind = kind or (CauseKind.SYMPTOM if names_nothing(examined) else CauseKind.REASON)
+        return cls(shortened(masked), shortened(line), kind)
 
     @property
     def is_explained(self) -> bool:
-        """Whether the cause says more than that a program failed."""
-        return not _UNEXPLAINED.match(self.line)
+        """Whether the cause says more than that a run failed."""
+        return self.kind is not CauseKind.SYMPTOM
 
     @property
     def is_false_condition(self) -> bool:
         """Whether a success condition was false, which unrelated jobs can have in common."""
-        return self.line.startswith(FALSE_CONDITION)
+        return self.kind is CauseKind.FALSE_CONDITION
 
 
 def cause_of(result: AttemptResult, method: str) -> Cause:
     """Return the cause of an attempt that did not succeed. `method` is that of its job."""
-    if result.report and result.report.cause_line:
-        return Cause.of_line(result.report.cause_line)
-    if result.report and result.report.log and not result.report.log.missing_bytes:
-        return cause_in_response(result.error, "", method)  # no line of the log explains it
-    return cause_in_response(result.error, result.response, method)
-
-
-@lru_cache(maxsize=256)
-def cause_in_response(error: str, response: str, method: str) -> Cause:
-    r"""Return the cause of a failure that has no log, from its error and its stored response.
-
-    >>> cause_in_response("HTTP 503", '{"message": "queue 7 is full"}', "POST")
-    Cause(masked='HTTP 503: queue <n> is full', line='HTTP 503: queue 7 is full')
-    >>> cause_in_response("exit status 1", "copying\nERROR: disk full\ndone\n", "PING").line
-    'ERROR: disk full'
-    """
-    if method in LOG_METHODS and _UNEXPLAINED.match(error):
-        lines = [CandidateLine(*line) for line in enumerate(plain_lines(response), 1)]
-        if found := find_error_line(lines):
-            return Cause.of_line(found.text)
-    elif _HTTP_STATUS.fullmatch(error) and (message := _message(response)):
+    report, error = result.report or NO_REPORT, " ".join(result.error.split())
+    if result.is_definite:
+        return Cause.of_line(error, CauseKind.FALSE_CONDITION)
+    if method == "RUN" and (signal := killing_signal(result.status_code)):
+        return cause_of_signal(signal, report.peak_memory_bytes)
+    # A result that is rebuilt from the history has its error as its cause if it had no other.
+    if report.cause_line and report.cause_line != error:
+        return Cause.of_line(report.cause_line)
+    if result.outcome is AttemptOutcome.TIMEOUT:
+        return Cause.of_line(error, CauseKind.SYMPTOM)
+    has_failed_by_itself = method == "PING" or (method == "RUN" and result.status_code != 0)
+    if has_failed_by_itself:
+        was_log_searched = report.log is not None and not report.log.missing_bytes
+        block = None if was_log_searched else find_cause_in_text(result.response)
+        return Cause.of_line(block.text) if block else Cause.of_line(error, CauseKind.SYMPTOM)
+    if error == status_error(result.status_code) and (message := response_message(result.response)):
         return Cause.of_line(f"{error}: {message}")
-    return Cause.of_line(" ".join(error.split()))
+    return Cause.of_line(error)
 
 
-def _message(body: str) -> str:
-    """Return the message in an HTTP response. HTML and other JSON have none."""
-    lines = [line.strip() for line in plain_lines(body) if line.strip()]
-    for pattern in _MESSAGES:
-        if match := pattern.search(" ".join(lines)):
-            with suppress(msgspec.DecodeError, UnicodeError):
-                return plain_line(" ".join(msgspec.json.decode(match[1], type=str).split()))
-    if not lines or lines[0].startswith(("<", "{", "[")):
-        return ""
-    found = find_error_line([CandidateLine(*line) for line in enumerate(lines, 1)])
-    return found.text if found else ""
-
-
-def _shortened(text: str) -> str:
+def shortened(text: str) -> str:
+    """Cut a text to the length of a cause."""
     return text if len(text) <= CAUSE_CHARS_MAX else f"{text[: CAUSE_CHARS_MAX - 1]}…"
+
+
+def cause_of_signal(signal: str, peak_memory_bytes: int | None) -> Cause:
+    """Return the cause of a killed process. Its memory varies, so it is left out of `masked`."""
+    masked = line = f"killed by {signal}"
+    if peak_memory_bytes:
+        line += f" at a peak memory of {peak_memory_bytes / 2**20:,.0f} MiB"
+    return Cause(masked, line, CauseKind.SYMPTOM)

@@ -2,6 +2,9 @@
 
 A failure usually leaves several lines: the error itself, errors that follow from it, and a summary.
 The lines are graded, and the first explanation in the last group of the best grade is chosen.
+
+The state stores lines that these rules choose, so changing them needs a log level. `cause_block`
+builds on them, and is free to change.
 """
 
 from __future__ import annotations
@@ -132,6 +135,27 @@ def find_error_line(lines: Sequence[CandidateLine]) -> CandidateLine | None:
             own = (line for line in finalists if line.text.startswith(program[0]))
             chosen = _first_of_group(related, next(own, chosen))
     return chosen._replace(text=chosen.text.strip())
+
+
+def is_exception(line: str) -> bool:
+    """Return whether a line begins with the type of an exception."""
+    return bool(_EXCEPTION.match(line))
+
+
+def is_failed_child(message: str) -> bool:
+    """Return whether an exception's message only reports the exit status of another program."""
+    return bool(_FAILED_CHILD.search(message))
+
+
+def is_marked_error(line: str) -> bool:
+    """Return whether a program has labelled a line as an error, and says more than that."""
+    text = line[:EXAMINED_CHARS_MAX]
+    return bool(_MARKER.search(text)) and _grade(CandidateLine(0, text)) is _Grade.ERROR
+
+
+def is_trouble(line: CandidateLine) -> bool:
+    """Return whether a line has any sign of a failure."""
+    return _grade(line) > _Grade.PLAIN
 
 
 def signature(line: str) -> str:

@@ -332,6 +332,10 @@ class Execution(Record, frozen=True, kw_only=True):
         return self.epoch == EXTERNAL_EPOCH and self.lease is None
 
 
+ERROR_LABELS: Final = ("ERROR", "FATAL", "CRITICAL", "Error: ", "error: ", "fatal: ")
+"""A successful command's output is examined only if it has one of these, which is quick to test."""
+
+
 class WholeResponse(Record, frozen=True, kw_only=True):
     """A target's whole response, as steps, success conditions and plugins read it.
 
@@ -394,9 +398,13 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     report: AttemptReport | UnsetType = UNSET
 
     @property
-    def has_cause_line(self) -> bool:
-        """Whether the attempt failed, and a line of its log explains why."""
-        return self.report is not UNSET and bool(self.report.cause_line)
+    def may_have_error_lines(self) -> bool:
+        """Whether the log has a cause, or words for which it is compared with earlier logs."""
+        if self.report is UNSET or self.report.log is None:
+            return False
+        if self.outcome is AttemptOutcome.SUCCESS:
+            return any(label in self.response for label in ERROR_LABELS)
+        return self.report.cause_line_number > 0
 
     @property
     def is_injected_failure(self) -> bool:

@@ -10,11 +10,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
+from msgspec import structs
+
 from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.model.runs.cause_block import find_cause_in_text
 from engine.model.runs.execution import Status, Trigger
-from engine.model.runs.report import AttemptReport
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.validation.reader import shown
 
 FIELDS: Final = (
@@ -121,6 +124,10 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
             "run_id", f"is longer than {RUN_ID_MAX} characters", "use a short name or number"
         )
     report = reader.report()
+    has_failed = status in (Status.FAILED, Status.UNKNOWN)
+    # An error of one line is its own cause. A longer one is the output of a program.
+    if has_failed and "\n" in error.strip() and (block := find_cause_in_text(error)):
+        report = structs.replace(report or NO_REPORT, cause_line=block.text)
     if completed is not None:
         reader.check_time_order(scheduled, started, completed, now_us)
     if reader.problems or completed is None:
@@ -140,8 +147,16 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
         is_fire_time=scheduled is not None,
         due_us=due,
         report=report,
-        error=error if len(error) <= ERROR_MAX else error[: ERROR_MAX - 1] + "…",
+        error=_shortened_error(error),
     )
+
+
+def _shortened_error(error: str) -> str:
+    """Cut a long error in the middle, because a traceback ends with its exception."""
+    if len(error) <= ERROR_MAX:
+        return error
+    half = ERROR_MAX // 2
+    return f"{error[: half - 1]}…{error[-half:]}"
 
 
 def _first(*instants: Instant | None) -> Instant:

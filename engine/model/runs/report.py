@@ -61,8 +61,8 @@ class AttemptReport(Value, frozen=True, kw_only=True):
     Attributes:
         outputs: the reported values as they were written, by name.
         metrics: the outputs that are numbers.
-        cause_line: the line of the log that explains a failure.
-        cause_line_number: its position in the log, from 1.
+        cause_line: the block of the log that explains a failure, joined into one line.
+        cause_line_number: the position of its main line in the log, from 1.
     """
 
     outputs: dict[str, str] = field(default_factory=dict)

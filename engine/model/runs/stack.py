@@ -77,6 +77,11 @@ class StackException(Value, frozen=True, kw_only=True):
     frames: tuple[StackFrame, ...]
     message: str = ""
 
+    @property
+    def has_message(self) -> bool:
+        """Whether the message was recorded. Of a long one, the recorder keeps only the length."""
+        return not re.fullmatch(r"\([\d,]+ characters\)", self.message)
+
 
 class Stack(Value, frozen=True, kw_only=True):
     """The uncaught exception, followed by those that led to it."""

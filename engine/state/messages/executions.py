@@ -13,12 +13,13 @@ from engine.guard.delegation import input_needs
 from engine.guard.need import Need, StateLookup, job_of_run, needs_on_job, target_needs
 from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import AfterLastRun, Document, Job
-from engine.model.runs.cause import Cause, cause_of
+from engine.model.runs.cause import Cause, cause_of, shortened
 from engine.model.runs.change import job_with_change
 from engine.model.runs.context import Deviation, RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
+from engine.model.runs.released_causes import released_cause_line
 from engine.model.runs.released_reasons import released_reason
 from engine.model.runs.sealed import is_sealed
 from engine.model.workflows.checkpoint import Checkpoint
@@ -423,6 +424,13 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
         if self.result and self.result.error:
             return cause_of(self.result, self.job.spec.method)
         return Cause.of_line(self.reason)
+
+    @property
+    def cause_for_state(self) -> str:
+        """The text of the cause by rules that never change, so that entries replay alike."""
+        if self.result and self.result.error:
+            return released_cause_line(self.result, self.job.spec.method)
+        return shortened(self.reason)
 
     def to_document(self, reading: EventContext) -> Document:
         execution, result = self.execution, self.result

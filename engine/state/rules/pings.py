@@ -160,6 +160,8 @@ def _end(
         trace=attempt_trace_json(run, (), at - run.attempt_started_us, error),
         report=_report(run, ping),
     )
+    if outcome is AttemptOutcome.FAILED and ping.signal is not Signal.FAIL:
+        result = structs.replace(result, is_definite=True)  # it ended too soon to have worked
     yield AttemptEnded(execution=run, job=job, result=result)
     code = Reason.UNREPORTED if ping.signal is Signal.OVERDUE else None
     yield end_execution(job, run, _STATUS[outcome], "", at, result, code=code)

@@ -235,7 +235,7 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
 def _record_cause(flow: Flow, name: str, event: ExecutionEnded, workflow: Job) -> None:
     """Store the cause of a step's first failed run, unless it is another namespace's log text."""
     if not flow.steps[name].cause_line and event.job.namespace == workflow.namespace:
-        flow.steps[name] = structs.replace(flow.steps[name], cause_line=event.cause.line)
+        flow.steps[name] = structs.replace(flow.steps[name], cause_line=event.cause_for_state)
 
 
 def _finish_fan_out(step: Step, items: Items, at: Instant) -> Step:

@@ -14,6 +14,13 @@ from engine.model.jobs.document import parse_job
 
 HOUR_US = 60 * MINUTE_US
 
+LATE = {
+    "error": "no answer within the job's timeout of 30s",
+    "status_code": 0,
+    "duration_ms": 30_000.0,
+    "good_us": None,
+}
+
 
 def case(
     failed: list[bool], *, versions: list[int], took_ms: float = 100.0, **failure: object
@@ -65,23 +72,27 @@ def test_suggests_rollback_when_failures_began_with_a_version() -> None:
 
 
 def test_suggests_a_longer_timeout_when_slow_runs_are_cut_off() -> None:
-    late = {"error": "no answer within 30.0 s", "status_code": 0, "good_us": None}
     failed = [index % 10 == 0 for index in range(60)]
-    first, *_ = repairs(case(failed, versions=[1] * 60, took_ms=27_000.0, **late))
+    first, *_ = repairs(case(failed, versions=[1] * 60, took_ms=27_000.0, **LATE))
     assert first.change == {"timeout": "1m"}
-    hanging = repairs(case(failed, versions=[1] * 60, **late))
+    hanging = repairs(case(failed, versions=[1] * 60, **LATE))
     assert [repair.category for repair in hanging] == ["time"], "more time would not help"
+    assert "the timeout of 30s" in hanging[0].description
+
+
+def test_suggests_a_longer_timeout_when_no_run_has_ever_finished() -> None:
+    (only,) = repairs(case([True], versions=[1], **LATE))
+    assert (only.title, only.change) == ("Increase the timeout", {"timeout": "1m"})
 
 
 def test_timeout_advice_uses_the_runs_since_a_level_shift() -> None:
-    late = {"error": "no answer within 30.0 s", "status_code": 0, "good_us": None}
     failed = [index % 100 == 99 for index in range(1500)]
-    slowed = case(failed, versions=[1] * 1500, **late)
+    slowed = case(failed, versions=[1] * 1500, **LATE)
     slowed.runs.duration_ms[-12:] = 27_000.0
     first, *_ = repairs(slowed)
     assert first.change == {"timeout": "1m"}
     assert "durations changed from 0.1 to 27.0 s" in first.description
-    sped_up = case(failed, versions=[1] * 1500, **late)
+    sped_up = case(failed, versions=[1] * 1500, **LATE)
     sped_up.runs.duration_ms[:700] = 27_000.0
     assert not any(repair.change for repair in repairs(sped_up))
 

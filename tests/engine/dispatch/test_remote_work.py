@@ -129,7 +129,7 @@ def test_an_unconfirmed_timeout_is_retried_if_the_job_allows_that(fields, retry_
 
 
 @pytest.mark.parametrize(
-    ("until", "error"), [(200, ""), (400, "did not start within 300.0 s; 429")]
+    ("until", "error"), [(200, ""), (400, "did not start within the job's timeout of 5m; 429")]
 )
 def test_a_throttled_start_waits_until_the_timeout(until, error):
     assert reconcile(10, range(until), Throttled("429", 7))[0].error == error

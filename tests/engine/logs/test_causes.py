@@ -10,9 +10,10 @@ from engine.logs import cause_scan
 from engine.logs.frames import Stream
 from engine.logs.store import LogId
 from engine.logs.writer import LogWriter
-from engine.model.runs.cause import Cause, cause_in_response
+from engine.model.runs.cause import Cause
 from engine.model.runs.error_lines import signature
 from engine.model.runs.log_text import mask, plain_line
+from engine.model.runs.released_causes import cause_in_response
 from tests.kit.logs import TemporaryLogs
 
 FOLDER = Path(__file__).parents[2] / "data" / "failures"
@@ -35,7 +36,7 @@ async def test_real_failures_get_their_cause_and_only_equal_ones_share_it(is_mer
             await cause_line([("out" if is_merged else stream, text) for stream, text in run])
             for run in case["failures"]
         ]
-        is_right = first in [plain_line(text).strip() for text in case["causes"]]
+        is_right = any(mask(plain_line(text)) in mask(first) for text in case["causes"])
         if not is_right or Cause.of_line(first).masked != Cause.of_line(second).masked:
             wrong.append(path.name)
         groups[Cause.of_line(first).masked].add(case["group"])

@@ -34,7 +34,7 @@ def test_a_workflow_run_has_the_cause_of_its_step(step):
     flows.workflow({"load": step, "other": STEP})
     ended = flows.run()
     assert ended.result.error.startswith("load: ")
-    assert ended.cause == ("cannot open <path>", LINE)
+    assert (ended.cause.masked, ended.cause.line) == ("cannot open <path>", LINE)
 
 
 def test_the_cause_of_a_step_survives_a_snapshot():

@@ -177,3 +177,26 @@ def test_logs_of_a_job_are_searched_in_steps(node: PageNode) -> None:
     press(app, "Search older runs")
     assert links(app, "log_matches")[200:] == [(oldest, 1, 2_001, ERROR)]
     assert "Search older runs" not in buttons(app)
+
+
+def test_a_failure_links_only_to_a_fix_that_exists(node: PageNode) -> None:
+    def links_of(run: str) -> set[str]:
+        offered = {*buttons(node.pages.open(RUN, id=run))}
+        return offered & {"Show suggested fixes", "Change the timeout"}
+
+    known = logged_run(node, command(node, "full"), "", cause_line="No space left on device")
+    unknown = logged_run(node, command(node, "odd"), "", cause_line="KeyError: 'day'")
+    slow, now_us = node.start_run(command(node, "slow")), node.door.store.now_us()
+    result = AttemptResult(
+        execution_id=slow,
+        attempt=1,
+        outcome=AttemptOutcome.TIMEOUT,
+        started_us=now_us,
+        finished_us=now_us,
+        error="did not finish",
+    )
+    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.wait_for_history()
+    assert links_of(known) == {"Show suggested fixes"}
+    assert links_of(unknown) == set()
+    assert links_of(slow) == {"Change the timeout"}

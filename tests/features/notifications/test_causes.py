@@ -62,7 +62,7 @@ def test_an_exit_status_is_no_common_cause():
 def test_a_false_success_condition_is_no_common_cause(target):
     story = NotifierScenario("a", "b", **target)
     for name in "ab":
-        story.run(name, 400, error="the success condition is false: metrics.rows > 0")
+        story.run(name, 400, error="the condition is false: metrics.rows > 0", is_definite=True)
     settle(story)
     assert open_titles(story) == ["a failed", "b failed"]
 

@@ -89,7 +89,9 @@ def test_secrets_are_redacted_and_never_cut(fail, tmp_path):
     secret = 'hunter2-"long"\\word'
     fail(f"s = {secret!r}; url = 'x' * 495 + s; password = 'other'\nraise ValueError(s)")
     saved = []
-    [file] = store_files(tmp_path / "files", [secret], lambda parts: saved.extend(parts) or "hash")
+    [file], _ = store_files(
+        tmp_path / "files", [secret], lambda parts: saved.extend(parts) or "hash"
+    )
     [exception] = json.loads(saved[0])["exceptions"]
     assert (file.problem, exception["message"]) == ("", "***")
     assert summaries(exception) == {"s": "'***'", "url": "(514 characters)", "password": "***"}

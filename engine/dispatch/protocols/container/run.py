@@ -28,6 +28,7 @@ from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact, secrets_of
 from engine.logs.writer import LogWriter
 from engine.model.runs.report import NO_REPORT, OUTPUT_VARIABLE
+from engine.model.runs.signals import killing_signal
 from engine.model.targets.container import Container as Options
 from engine.model.targets.container import arguments_of
 from engine.model.workflows.step_output import unavailable
@@ -181,7 +182,8 @@ class ContainerRun(RemoteWork):
             self.report = self.report.with_warnings(CUT_WARNING)
         reply = self.current_reply()._replace(status_code=container.exit_status)
         if not self._is_success(container):
-            self.has_failed_by_itself = not (container.error or container.is_out_of_memory)
+            was_killed = container.is_out_of_memory or killing_signal(container.exit_status)
+            self.has_failed_by_itself = not (container.error or was_killed)
             raise Refusal(self._error_of(container), reply, is_doubtful=True)
         output = self._step_output or unavailable("could not be read from the container's log")
         return reply._replace(output=output)

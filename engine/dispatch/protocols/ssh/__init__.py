@@ -23,6 +23,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import NotSent, Refusal, describe_error
 from engine.dispatch.secrets.redactor import secrets_of
 from engine.dispatch.stoppable import StoppableDispatcher
+from engine.dispatch.timeout_text import within_timeout
 from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
 from engine.model.jobs.compatibility import Behavior
@@ -99,8 +100,7 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
                 await session.run(script, order.grace_s)
         except TimeoutError:
             if not session.has_begun:
-                waited_s = order.timeout_us / 1e6
-                reason = f"no connection within {waited_s:.1f} s"
+                reason = f"no connection {within_timeout(order.timeout_us)}"
                 return Ran(began=False, error=reason, timed_out=True)
         except Refusal as no:
             return Ran(began=False, error=str(no), is_final=no.is_final)

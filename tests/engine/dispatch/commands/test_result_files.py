@@ -22,7 +22,7 @@ SECRET = 'long-"secret"-with/<signs>'
 
 def problems(folder, *secrets):
     """Store a folder, and return the problem of each file. A stored file has none."""
-    files = store_files(
+    files, _ = store_files(
         folder, secrets, lambda chunks: hashlib.sha256(b"".join(chunks)).hexdigest()
     )
     for file in files:
