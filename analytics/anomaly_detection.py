@@ -10,12 +10,14 @@ from typing import Final
 import numpy as np
 
 from analytics import gaps, shared_failures, table_changes
-from analytics.charts.units import metric_title
-from analytics.feedback import is_same_episode
+from analytics.anomaly_events import without_consequences
+from analytics.feedback import MISSING_METRIC, is_above, is_same_episode
 from analytics.findings import ANALYST, findings, has_ended, overlaps, resolved
+from analytics.models.change import HOLD_US
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
     METRIC_DETECTORS,
+    OUTLIER_DETECTOR,
     SUSTAINED_DETECTORS,
     Signal,
     current_name,
@@ -24,9 +26,10 @@ from analytics.models.detector import (
     judge,
     lookback_runs,
 )
-from analytics.models.detectors.duration_outlier import MODEST_RATIO
+from analytics.models.goals import goal_of, watches_falls, watches_rises
 from analytics.models.runs import Runs
 from analytics.models.scale import is_negligible, is_reported
+from analytics.stale_metrics import DESCRIPTIONS, stale_metrics
 from analytics.stats.change_points import AFTER_MIN
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
@@ -41,6 +44,8 @@ RECENT_US = 7 * 86_400_000_000
 _LOG: Final = logging.getLogger(__name__)
 LASTING_CHANGE_DETECTOR: Final = "lasting_change"
 LEVEL_RUNS: Final = 16
+LEVEL_RATIO: Final = 2.0
+"""An outlier within this ratio of a new level is only the step to that level."""
 ACCEPTED_US: Final = 14 * 86_400_000_000
 """After a user accepts a new duration level, this much of its history is the new baseline."""
 BASELINE_RUNS: Final = 200
@@ -87,17 +92,21 @@ def watch(
     found: list[Finding] = []
     for series, by_hour in ((runs, runs if hours is None else hours), *metrics):
         own = [finding for finding in known if finding.metric == series.metric]
-        if own or not is_negligible(series):
+        if own or goal_of(series).has_bound or not is_negligible(series):
+            series = with_accepted_levels(series, own)  # noqa: PLW2901  # the same runs
             found += _watch_series(
                 job_id, series, by_hour, own, now_us, is_hourly, replayed_since_us
             )
-    reported = [finding for finding in found if not finding.metric or _is_known(finding, known)]
-    new = [finding for finding in found if finding not in reported]
-    for finding in sorted(new, key=lambda finding: (finding.value != 0, -finding.score)):
-        if not any(_has_same_cause(finding, other) for other in (*reported, *known)):
-            reported.append(finding)
-    repeats = [finding for finding in new if finding not in reported]
-    reported = [_naming_repeats(finding, repeats) for finding in reported]
+        if is_reported(series.metric):
+            still_open = [finding for finding in own if _is_open(finding)]
+            stale = stale_metrics(job_id, runs, series, own)
+            found += (
+                finding
+                for finding in stale
+                if _is_current(finding, still_open, now_us, replayed_since_us)
+                or _is_known(finding, still_open)
+            )
+    reported = without_consequences(found, known)
     # Nothing else would end the anomaly of a metric that the job no longer reports.
     latest_us = {series.metric: series.at_us.max(initial=0) for series, _ in metrics}
     successes = runs.only(runs.succeeded).series()[0] if any(old.metric for old in known) else runs
@@ -105,37 +114,21 @@ def watch(
         old.id: resolved(old, "the metric is no longer reported")
         for old in known
         if old.metric
+        and old.detector != MISSING_METRIC
         and _is_open(old)
         and has_ended(successes, max(old.last_us, int(latest_us.get(old.metric, 0))))
     }
     return [*(finding for finding in reported if finding.id not in ceased), *ceased.values()]
 
 
-def _naming_repeats(finding: Finding, repeats: Sequence[Finding]) -> Finding:
-    """Add to a metric's anomaly the names of the other metrics that it stands for."""
-    names = {metric_title(other.metric) for other in repeats if _has_same_cause(other, finding)}
-    if not (finding.metric and names):
-        return finding
-    return replace(finding, evidence=f"{finding.evidence}; also {', '.join(sorted(names)[:5])}")
-
-
-def _has_same_cause(finding: Finding, other: Finding) -> bool:
-    """Return whether the anomaly of a metric would only repeat that of another of the job's series.
-
-    Metrics tend to move together, and CPU time and memory grow with the duration. A drop to zero is
-    too important to hide behind anything but another one.
-    """
-    is_level = other.detector == LASTING_CHANGE_DETECTOR
-    if is_reported(finding.metric):
-        is_related = is_reported(other.metric) and (finding.value != 0 or other.value == 0)
-    else:
-        is_related = other.signal in (Signal.DURATION, Signal.METRIC) and other.value > other.high
-        is_related &= not is_reported(other.metric)
-    if not is_related or other.metric == finding.metric or not overlaps(finding, other):
-        return False
-    if is_level:
-        return finding.first_us <= other.first_us + RECENT_US
-    return finding.detector == other.detector and finding.last_us <= other.last_us
+def with_accepted_levels(runs: Runs, known: Sequence[Finding]) -> Runs:
+    """Return a series with the times at which users resolved one of its anomalies."""
+    accepted_us = (
+        old.last_us
+        for old in known
+        if old.metric == runs.metric and not _is_open(old) and old.by != ANALYST
+    )
+    return replace(runs, accepted_us=tuple(accepted_us))
 
 
 def _watch_series(
@@ -160,9 +153,15 @@ def _watch_series(
             job_id, name, hours if name in SUSTAINED_DETECTORS else runs, known
         )
     ]
+    if is_reported(runs.metric):
+        # A metric's sudden change lasts by itself, so only a gradual one needs another anomaly.
+        sudden = [old for old in [*reports, *known] if old.detector == OUTLIER_DETECTOR]
+        reports = [new for new in reports if _is_known(new, known) or not _repeats(new, sudden)]
     # A change that has ended still explains the outliers of its time.
     changes = [
-        finding for finding in [*reports, *known] if finding.detector == LASTING_CHANGE_DETECTOR
+        finding
+        for finding in [*reports, *known]
+        if finding.detector == LASTING_CHANGE_DETECTOR and not is_reported(finding.metric)
     ]
     reported = [
         finding
@@ -176,6 +175,15 @@ def _watch_series(
         if current_name(finding.detector) in names and not _is_known(finding, reported)
     ]
     return reported + list(_resolve_ended(undetected, changes, runs.series()[0], hours.series()[0]))
+
+
+def _repeats(finding: Finding, sudden: Sequence[Finding]) -> bool:
+    """Return whether an anomaly is a level shift that is one of the sudden changes, or its end."""
+    return finding.detector == LASTING_CHANGE_DETECTOR and any(
+        other.runs >= AFTER_MIN
+        and overlaps(finding, replace(other, last_us=other.last_us + RECENT_US))
+        for other in sudden
+    )
 
 
 def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]) -> list[Finding]:
@@ -213,9 +221,10 @@ def _judge_series(job_id: JobId, name: str, runs: Runs, ended: Sequence[Finding]
     is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
-    since_us = _baseline_end(runs) if is_cut_off and name == "duration_outlier" else 0
+    since_us = _baseline_end(runs) if is_cut_off and name == OUTLIER_DETECTOR else 0
     try:
-        if len(runs) < detector.least:
+        has_bound = name == OUTLIER_DETECTOR and goal_of(runs).has_bound
+        if len(runs) < (1 if has_bound else detector.least):
             return []
         found = [*findings(job_id, name, detector, runs, judge(name, runs), ended)]
     except Exception:
@@ -291,7 +300,7 @@ def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
 def _is_explained_by(finding: Finding, change: Finding) -> bool:
     """Return whether an outlier is only the step to a new level, or back from it."""
     if finding.metric and _is_open(change) and finding.first_us > change.first_us + RECENT_US:
-        return False  # a later halving is within `MODEST_RATIO` of the level, but it is news
+        return False  # a later halving is within `LEVEL_RATIO` of the level, but it is news
     # While a speedup lasts, a run at the earlier level is a slow run and not a recovery.
     is_open_speedup = _is_open(change) and change.value < change.low
     levels = [change.value] if is_open_speedup else [change.value, change.high]
@@ -299,7 +308,7 @@ def _is_explained_by(finding: Finding, change: Finding) -> bool:
         current_name(finding.detector) != LASTING_CHANGE_DETECTOR
         and finding.signal in (Signal.DURATION, Signal.METRIC)
         and overlaps(finding, change)
-        and any(level / MODEST_RATIO <= finding.value <= level * MODEST_RATIO for level in levels)
+        and any(level / LEVEL_RATIO <= finding.value <= level * LEVEL_RATIO for level in levels)
     )
 
 
@@ -307,15 +316,30 @@ def _resolve_ended(
     undetected: Sequence[Finding], changes: Sequence[Finding], runs: Runs, hours: Runs
 ) -> Iterator[Finding]:
     """Resolve the open anomalies that are no longer detected, if they are over or superseded."""
+    goal = goal_of(runs)
     for finding in undetected:
-        if finding.detector == LASTING_CHANGE_DETECTOR:
+        is_watched = watches_rises(goal) if is_above(finding) else watches_falls(goal)
+        if finding.signal in (Signal.DURATION, Signal.METRIC) and not is_watched:
+            yield resolved(finding, "the job's field metrics calls this good")
+        elif finding.detector == LASTING_CHANGE_DETECTOR:
             # The earlier baseline may be older than the history that the detector examines.
             if _is_normal(finding, hours, slice(-LEVEL_RUNS, None)):
                 yield resolved(replace(finding, last_us=_end_of(finding, hours)))
         elif any(_is_explained_by(finding, change) for change in changes):
             yield resolved(finding, "part of a lasting change")
+        elif _outlasts_window(finding, runs):
+            yield replace(finding, last_us=int(runs.at_us[-1]))
         elif has_ended(runs, finding.last_us):
             yield resolved(finding)
+
+
+def _outlasts_window(finding: Finding, runs: Runs) -> bool:
+    """Return whether a metric is still wrong, although its earlier level is no longer examined."""
+    if not is_reported(finding.metric) or len(runs) < lookback_runs(OUTLIER_DETECTOR):
+        return False
+    latest = float(np.median(runs.duration_ms[runs.at_us > runs.at_us[-1] - DAY_US]))
+    is_wrong = latest > finding.high if is_above(finding) else latest < finding.low
+    return is_wrong and runs.at_us[-1] - HOLD_US < finding.first_us < _baseline_end(runs)
 
 
 def _end_of(change: Finding, hours: Runs) -> Instant:
@@ -327,10 +351,15 @@ def _end_of(change: Finding, hours: Runs) -> Instant:
 
 def describe_detector(detector: str, metric: str = "") -> tuple[str, str]:
     """Return the title and explanation of a detector, when it examines durations or a metric."""
+    if detector in DESCRIPTIONS:
+        return DESCRIPTIONS[detector]
     if metric and detector == LASTING_CHANGE_DETECTOR:
         return "Metric change", "The metric has moved far from its earlier level, and stays there."
     if metric:
-        return "Metric outlier", "The metric dropped to zero, or is far from that of recent runs."
+        return (
+            "Metric outlier",
+            "The metric is beyond its own variation, or beyond its owner's bound.",
+        )
     for module in (shared_failures, gaps, table_changes):
         if detector == module.NAME:
             return module.TITLE, module.EXPLANATION

@@ -17,6 +17,7 @@ from engine.core.clock import HOUR_US
 from engine.core.english import counted
 from engine.core.ids import JobId, finding_id
 from engine.model.finding import Finding, FindingState
+from engine.model.runs.report import BUILT_IN_METRICS
 
 NIGHT_US: Final = 12 * HOUR_US
 JOBS_MIN: Final = 3
@@ -57,19 +58,34 @@ def with_groups(
     alike: dict[tuple[str, object], list[Finding]] = defaultdict(list)
     for finding in ({old.id: old for old in stored} | changed).values():
         # Failures are grouped by their cause, and missed runs by `shared_gaps`.
-        if finding.signal not in ("failures", "cadence"):
+        is_missed = finding.signal == "cadence" and finding.value >= finding.low
+        if finding.signal != "failures" and not is_missed:
             kind = finding.detector, finding.metric, is_above(finding), finding.value == 0
             alike[namespace_of(finding), kind].append(finding)
+    nights: dict[str, list[Sequence[Finding]]] = defaultdict(list)
     for (namespace, _), findings in alike.items():
-        for night in _unusual_nights(findings, job_counts.get(namespace, 0)):
-            new_id = finding_id(namespace, "night", night[0].id)
-            group = next((member.group for member in night if member.group), new_id)
-            for member in night:
+        nights[namespace] += _unusual_nights(findings, job_counts.get(namespace, 0))
+    for namespace, own in nights.items():
+        for event in _events(own):
+            new_id = finding_id(namespace, "night", event[0].id)
+            group = next((member.group for member in event if member.group), new_id)
+            for member in event:
                 # Recording a live anomaly after its end would publish that event a second time.
                 is_final = member.state is FindingState.RESOLVED and not member.recorded_us
                 if not member.group and (member.id in changed or not is_final):
                     changed[member.id] = replace(member, group=group)
     return list(changed.values())
+
+
+def _events(nights: Sequence[Sequence[Finding]]) -> list[list[Finding]]:
+    """Join the unusual nights of different measures that began together. They have one cause."""
+    events: list[list[Finding]] = []
+    for night in sorted(nights, key=lambda night: (night[0].first_us, night[0].id)):
+        if events and night[0].first_us - events[-1][0].first_us <= NIGHT_US:
+            events[-1] += night
+        else:
+            events.append([*night])
+    return events
 
 
 def _with_stored_groups(
@@ -133,4 +149,5 @@ def combined(members: Sequence[Finding]) -> Finding:
 
 def _most_urgent_first(finding: Finding) -> tuple[int | str, ...]:
     state, is_own = list(FindingState).index(finding.state), finding.detector != "shared_failure"
-    return state, HARMS.index(harm(finding)), is_own, finding.first_us, finding.id
+    is_cost = finding.metric in ("", *BUILT_IN_METRICS)
+    return state, HARMS.index(harm(finding)), is_cost, is_own, finding.first_us, finding.id

@@ -15,7 +15,7 @@ from typing import Final, Literal, get_args
 
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.core.ids import Instant, finding_id
-from engine.model.finding import Feedback, Finding, FindingState, Recurrence
+from engine.model.finding import CERTAIN_SCORE, Feedback, Finding, FindingState, Recurrence
 from engine.model.runs.report import BUILT_IN_METRICS
 
 AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier", "metric", "table"]
@@ -35,6 +35,9 @@ PERIODS: Final = {
 """The shortest time between two occurrences."""
 FAILING_HOUR: Final = "failing_hour"
 LEVEL_DETECTORS: Final = ("lasting_change", "level_shift")
+MISSING_METRIC: Final = "metric_missing"
+STUCK_METRIC: Final = "metric_stuck"
+STALE_DETECTORS: Final = (MISSING_METRIC, STUCK_METRIC)
 HARMLESS_RUNS_MAX: Final = 2
 RECOVERY_LAG_US: Final = 2 * HOUR_US
 """A slowdown or speedup includes up to two normal hours, because the third confirms its end."""
@@ -57,13 +60,14 @@ def harm(finding: Finding) -> Harm:
     """Return how much an anomaly is likely to cost. `anomalies.sql` has the same rule.
 
     Failures, empty results and changed tables have lost work. A run or two that only needed more
-    time or memory than usual still did theirs.
+    time or memory than usual still did theirs, unless they broke their owner's bound.
     """
     if finding.signal in ("failures", "table") or (finding.metric and finding.value == 0):
         return "high"
     is_cost = finding.signal != "cadence" and finding.metric in ("", *BUILT_IN_METRICS)
     is_brief = not is_sustained(finding) and finding.runs <= HARMLESS_RUNS_MAX
-    return "low" if is_cost and is_brief and finding.value > finding.high else "medium"
+    is_slow = finding.value > finding.high and finding.score < CERTAIN_SCORE
+    return "low" if is_cost and is_brief and is_slow else "medium"
 
 
 def is_sustained(finding: Finding) -> bool:
@@ -124,6 +128,10 @@ def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
     """Return whether the feedback on one anomaly also applies to another of the same job."""
     if judged.metric != detected.metric:
         return False
+    if judged.detector in STALE_DETECTORS or detected.detector in STALE_DETECTORS:
+        is_false = judged.feedback is Feedback.FALSE_POSITIVE
+        is_same = judged.detector == detected.detector
+        return is_same and (is_false or _recurs(judged, detected.first_us, zone))
     if "table" in (judged.signal, detected.signal):
         # Feedback on one column says nothing about another.
         is_same = judged.evidence == detected.evidence
@@ -165,7 +173,9 @@ def _kind(finding: Finding) -> tuple[AnomalyType, str, bool]:
 
 def is_above(finding: Finding) -> bool:
     """Return whether an anomaly's value is too high, rather than too low."""
-    if finding.metric and not finding.low < finding.value < finding.high:
+    if (
+        finding.metric or finding.score >= CERTAIN_SCORE
+    ) and not finding.low < finding.value < finding.high:
         return finding.value >= finding.high
     # The nearer edge of the expected range, on a log scale, also fits an anomaly that has ended.
     return finding.value**2 >= finding.low * finding.high

@@ -15,12 +15,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.charts.units import metric_title
-from analytics.models.detector import Detector, DetectorResult, Signal, detectors
-from analytics.models.detectors.failure_spike import WINDOW, FailureSpike, streak_lengths
+from analytics.models.change import HOLD_US
+from analytics.models.detector import OUTLIER_DETECTOR, Detector, DetectorResult, Signal, detectors
+from analytics.models.detectors.failure_spike import WINDOW, FailureSpike
 from analytics.models.formatting import format_with_unit
 from analytics.models.frequency import is_infrequent
+from analytics.models.goals import goal_of
 from analytics.models.runs import Runs
-from engine.core.clock import DAY_US
+from analytics.models.scale import is_reported
+from analytics.stats.arrays import Floats
+from analytics.stats.windows import streak_lengths
+from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
@@ -29,6 +34,14 @@ Indexes = NDArray[np.int64]
 RUNS_TO_RESOLVE: Final = 20
 QUIET_US: Final = 5 * DAY_US
 """An episode ends after `RUNS_TO_RESOLVE` normal runs, or with a normal run this much later."""
+METRIC_QUIET_US: Final = 2 * DAY_US - HOUR_US
+"""The same for a metric, whose episode includes every run until the values have recovered."""
+USUAL_RUNS: Final = 56
+ALIKE_RUNS_MIN: Final = 5
+ALIKE_SHARE: Final = 0.15
+"""The usual range is that of the earlier runs whose expected value was within this share."""
+UNUSUAL_DISTANCES: Final = 5
+"""It leaves out a value that is this many times as far from the median as the average one."""
 LONE_SCORE_MIN: Final = 1.5
 """The score that a single flagged run needs if it is a gap, or if an extension flagged it."""
 FREQUENT_MIN: Final = 5
@@ -90,18 +103,49 @@ def findings(
             evidence=_subject(runs.metric) + lasting.summary,
         )
         yield resolved(anomaly) if lasting.is_over else anomaly
-    previous = -1
-    for indexes in _episodes(runs, judged, detector, ended) if judged.lasting is None else ():
+    if judged.lasting is not None:
+        return
+    previous, episodes = -1, _episodes(runs, judged, detector, ended)
+    # A weekend without rows does not show that a metric has recovered.
+    scored = runs.only(~np.isnan(judged.score)) if is_reported(runs.metric) else runs
+    for indexes in episodes:
         first, last = int(indexes[0]), int(indexes[-1])
-        anomaly = finding(first, last, int(indexes[np.argmax(judged.score[indexes])]))
+        worst = _worst_run(judged, indexes)
         if detector is FailureSpike:
-            anomaly = _with_failed_runs(anomaly, runs, previous, first, last)
+            anomaly = _with_failed_runs(finding(first, last, worst), runs, previous, first, last)
         else:
-            anomaly = _with_evidence(anomaly)
+            # The first run of a change may be too close to normal to be flagged on its own.
+            onset = first if judged.onsets is None else max(previous + 1, int(judged.onsets[first]))
+            anomaly = finding(onset, last, worst)
+            evidence = _evidence(anomaly, runs, judged, onset, worst)
+            anomaly = replace(anomaly, evidence=evidence, runs=anomaly.runs + first - onset)
         previous = last
         is_lone_failure = detector is FailureSpike and anomaly.runs == 1
-        if _is_confirmed(name, runs, judged, indexes) and not is_lone_failure:
-            yield resolved(anomaly) if has_ended(runs, int(runs.at_us[last])) else anomaly
+        if not _is_confirmed(name, runs, judged, indexes) or is_lone_failure:
+            continue
+        if is_reported(runs.metric) and judged.flagged[last + 1 : last + 2].any():
+            yield resolved(anomaly, "followed by another anomaly")
+        elif not has_ended(scored, int(runs.at_us[last])):
+            yield anomaly
+        elif is_reported(runs.metric) and _has_become_usual(anomaly, runs, last):
+            yield resolved(anomaly, "the new level is now the usual one")
+        else:
+            yield resolved(anomaly)
+
+
+def _worst_run(judged: DetectorResult, indexes: Indexes) -> int:
+    """Return the run with the highest score, and of equal ones the furthest from its range."""
+    beyond = np.fmax(judged.low - judged.value, judged.value - judged.high)[indexes]
+    order = np.lexsort(
+        (-np.nan_to_num(beyond) * (judged.onsets is not None), -judged.score[indexes])
+    )
+    return int(indexes[order[0]])
+
+
+def _has_become_usual(anomaly: Finding, runs: Runs, last: int) -> bool:
+    """Return whether a metric's anomaly ended because it was old, and not because it recovered."""
+    is_old = runs.at_us[last + 1] - anomaly.first_us > HOLD_US
+    return bool(is_old and not anomaly.low <= runs.duration_ms[last + 1] <= anomaly.high)
 
 
 def resolved(finding: Finding, note: str = "back to normal") -> Finding:
@@ -117,7 +161,11 @@ def overlaps(finding: Finding, other: Finding) -> bool:
 def has_ended(runs: Runs, last_us: Instant) -> bool:
     """Return whether the runs after an episode's last flagged run, all normal, have ended it."""
     later_us = runs.at_us[runs.at_us > last_us]
-    return len(later_us) >= RUNS_TO_RESOLVE or bool((later_us >= last_us + QUIET_US).any())
+    return len(later_us) >= RUNS_TO_RESOLVE or bool((later_us >= last_us + _quiet_us(runs)).any())
+
+
+def _quiet_us(runs: Runs) -> int:
+    return METRIC_QUIET_US if is_reported(runs.metric) else QUIET_US
 
 
 def _episodes(
@@ -127,8 +175,14 @@ def _episodes(
     indexes = np.flatnonzero(judged.flagged)
     if not len(indexes):
         return []
-    quiet_us = runs.at_us[indexes[1:] - 1] - runs.at_us[indexes[:-1]]
-    is_new = (np.diff(indexes) > RUNS_TO_RESOLVE) | (quiet_us >= QUIET_US)
+    is_scored = ~np.isnan(judged.score) | (not is_reported(runs.metric))
+    scored_us = np.maximum.accumulate(np.where(is_scored, runs.at_us, 0))
+    quiet_us = scored_us[indexes[1:] - 1] - runs.at_us[indexes[:-1]]
+    normal_runs = np.diff(np.cumsum(is_scored)[indexes]) - 1
+    is_new = (normal_runs >= RUNS_TO_RESOLVE) | (quiet_us >= _quiet_us(runs))
+    if judged.onsets is not None:  # a further change during one that lasts
+        onsets = judged.onsets[indexes]
+        is_new |= (np.diff(onsets) > 0) & (onsets[1:] == indexes[:-1])
     starts = {0, *(np.flatnonzero(is_new) + 1)}
     if detector.signal is Signal.DURATION:
         # Only the first change of side counts, or an erratic job would get an anomaly for each run.
@@ -212,18 +266,46 @@ def _with_failed_runs(
     )
 
 
-def _with_evidence(anomaly: Finding) -> Finding:
-    """Describe an anomaly by its worst value and that run's range.
+def _evidence(anomaly: Finding, runs: Runs, judged: DetectorResult, first: int, worst: int) -> str:
+    """Describe an anomaly by its worst value, and by the values that were observed before it.
 
     The description has no count, because it is stored and would fall behind the list of runs while
     the episode grows.
     """
-    value, low, high = (
-        format_with_unit(number, anomaly.unit)
-        for number in (anomaly.value, anomaly.low, anomaly.high)
-    )
-    usual = f"{low} to {high}" if anomaly.low or not anomaly.metric else f"up to {high}"
-    return replace(anomaly, evidence=f"{_subject(anomaly.metric)}{value}, usual is {usual}")
+    goal, unit = goal_of(runs), anomaly.unit
+    words = f"{_subject(runs.metric)}{format_with_unit(anomaly.value, unit)}"
+    if anomaly.detector == OUTLIER_DETECTOR:
+        if goal.at_least is not None and anomaly.value < goal.at_least:
+            return f"{words}, should be at least {format_with_unit(goal.at_least, unit)}"
+        if goal.at_most is not None and anomaly.value > goal.at_most:
+            return f"{words}, should be at most {format_with_unit(goal.at_most, unit)}"
+        return f"{words}, {usual_words(_alike_values(judged, first, worst), unit)}"
+    return f"{words}, {usual_words(np.array([anomaly.low, anomaly.high]), unit)}"
+
+
+def _alike_values(judged: DetectorResult, first: int, worst: int) -> Floats:
+    """Return the normal values before an episode, of runs like its worst one, such as weekdays."""
+    expected = judged.expected[worst]
+    is_normal = ~judged.flagged & ~np.isnan(judged.value) & ((judged.value != 0) | (expected == 0))
+    earlier = np.flatnonzero(is_normal[:first])[-USUAL_RUNS:]
+    distances = np.nan_to_num(np.abs(judged.expected[earlier] - expected), nan=np.inf)
+    count = max(ALIKE_RUNS_MIN, int((distances <= ALIKE_SHARE * abs(expected)).sum()))
+    alike = judged.value[earlier[np.argsort(distances, kind="stable")[:count]]]
+    if not len(alike):
+        return np.array([expected])
+    # A holiday raised no alarm, but it is not usual either.
+    apart = np.abs(alike - np.median(alike))
+    return np.asarray(alike[apart <= UNUSUAL_DISTANCES * np.mean(apart)])
+
+
+def usual_words(values: Floats, unit: str) -> str:
+    """Describe the range of some values.
+
+    >>> usual_words(np.array([0.91, 0.9]), "number"), usual_words(np.zeros(3), "number")
+    ('usual is 0.9 to 0.91', 'usual is 0')
+    """
+    edges = (format_with_unit(float(edge), unit) for edge in (values.min(), values.max()))
+    return f"usual is {' to '.join(dict.fromkeys(edges))}"
 
 
 def _subject(metric: str) -> str:

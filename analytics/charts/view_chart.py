@@ -22,15 +22,19 @@ FROM (
     epoch_us(first_at) - if(type = 'irregular' AND unit = 's', 1e6 * value, 0)::BIGINT AS first_us,
     epoch_us(last_at) AS last_us, low, high,
     CASE WHEN metric <> '' THEN metric
-      WHEN unit = if(type = 'failures', 'share', 'ms') THEN '' END, unit
+      WHEN unit = if(type = 'failures', 'share', 'ms') THEN '' END, unit,
+    if(harm = 'low', NULL, row_number() OVER (
+      ORDER BY state = 'resolved', list_position(['high', 'medium'], harm), score DESC, id
+    ))
   FROM anomalies WHERE {jobs}
   UNION ALL
   SELECT 'edit', job_id, concat(job_name, ': version ', version, ' by ', changed_by),
-    epoch_us(recorded_at), epoch_us(recorded_at), NULL, NULL, NULL, ''
+    epoch_us(recorded_at), epoch_us(recorded_at), NULL, NULL, NULL, '', NULL
   FROM job_versions WHERE change = 'updated' AND {jobs}
   UNION ALL
   SELECT 'incident', id, arg_max(title || ': ' || cause, happened_at), epoch_us(min(happened_at)),
-    coalesce(epoch_us(max(happened_at) FILTER (change = 'resolved')), {until}), NULL, NULL, NULL, ''
+    coalesce(epoch_us(max(happened_at) FILTER (change = 'resolved')), {until}),
+    NULL, NULL, NULL, '', NULL
   FROM incidents WHERE kind <> 'finding' AND list_has_any(
     jobs::VARCHAR[], (SELECT list(namespace || '/' || job_name) FROM job_versions WHERE {jobs})
   )
@@ -113,7 +117,7 @@ def _annotations(run: RunSql, view: RunView, period: Period) -> Iterator[Annotat
         until=period.until_us,
         limit=ANNOTATIONS_MAX + 1,
     )
-    for kind, key, text, first_us, last_us, low, high, measured, unit in run(sql):
+    for kind, key, text, first_us, last_us, low, high, measured, unit, rank in run(sql):
         start = period.position(max(first_us, period.since_us)).isoformat()
         end = period.position(min(last_us, period.until_us)).isoformat()
         has_range = (
@@ -124,4 +128,4 @@ def _annotations(run: RunSql, view: RunView, period: Period) -> Iterator[Annotat
         )
         factor = 1000 if unit == "s" else 1
         expected = (low * factor, high * factor) if has_range and None not in (low, high) else ()
-        yield Annotation(kind, key, text, start, end, *expected)
+        yield Annotation(kind, key, text, start, end, *expected, rank=rank)

@@ -26,7 +26,8 @@ RANGE_FACTORS: Final = {Sensitivity.LOW: 1.5, Sensitivity.HIGH: 0.7}
 """The factor on the width of the expected range, for the sensitivities that change it."""
 SUSTAINED_DETECTORS: Final = ("lasting_change", "failing_hour")
 """The detectors of persistent anomalies, which examine one value for each hour."""
-METRIC_DETECTORS: Final = ("lasting_change", "duration_outlier")
+OUTLIER_DETECTOR: Final = "duration_outlier"
+METRIC_DETECTORS: Final = ("lasting_change", OUTLIER_DETECTOR)
 """The detectors of durations that also examine metrics, CPU time and peak memory."""
 REPLACED_DETECTORS: Final = {
     "duration_seasonal": "duration_outlier",
@@ -79,7 +80,8 @@ class DetectorResult:
     expected and 1 at the edge of the range, from which point the run is `flagged`.
 
     Detectors of persistent anomalies report their episodes in `lasting`. For the others, episodes
-    are built from the flagged runs.
+    are built from the flagged runs, and `onsets` may give the index of the run at which each run's
+    change began.
     """
 
     unit: str
@@ -89,6 +91,7 @@ class DetectorResult:
     high: NDArray[np.float64]
     score: NDArray[np.float64]
     lasting: tuple[SustainedAnomaly, ...] | None = None
+    onsets: NDArray[np.int64] | None = None
 
     @property
     def flagged(self) -> NDArray[np.bool_]:
@@ -197,7 +200,7 @@ def judge(name: str, runs: Runs) -> DetectorResult:
     factor = RANGE_FACTORS.get(runs.sensitivity)
     if factor is None or result.lasting is not None or detector.signal is Signal.CADENCE:
         return result
-    return result if runs.metric else result.widened(factor)  # a metric has its own scale
+    return result if name == OUTLIER_DETECTOR else result.widened(factor)  # it applies its own
 
 
 def _run(detector: type[Detector], runs: Runs) -> DetectorResult:

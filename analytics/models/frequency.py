@@ -22,3 +22,8 @@ def usual_gap_us(runs: Runs) -> float:
 def is_infrequent(runs: Runs) -> bool:
     """Return whether a job usually runs at most twice a day."""
     return usual_gap_us(runs) >= INFREQUENT_GAP_US
+
+
+def runs_per_day(runs: Runs) -> float:
+    """Return how many runs a job usually has in a day, and at least one."""
+    return max(1.0, DAY_US / max(1.0, usual_gap_us(runs)))

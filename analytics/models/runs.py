@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.job import Sensitivity
+from engine.model.jobs.job import MetricGoal, Sensitivity
 
 _SCHEDULE_ENDED_US: Final = 8 * DAY_US
 """Scheduled runs have ceased after this long without one, or after twice their longest gap."""
@@ -51,6 +51,8 @@ class Runs:
             of its failed runs.
         metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
             values, so that the detectors of durations can examine it.
+        goals: the bounds and directions that the job's owner has set, for all its metrics.
+        accepted_us: the times at which users accepted an unusual level of this metric as normal.
     """
 
     ids: NDArray[np.str_]
@@ -67,6 +69,8 @@ class Runs:
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
     metric: str = ""
+    goals: tuple[MetricGoal, ...] = ()
+    accepted_us: tuple[Instant, ...] = ()
 
     def __len__(self) -> int:
         return len(self.at_us)
@@ -173,9 +177,13 @@ def metric_series(table: pa.Table) -> dict[JobId, list[Runs]]:
 def metric_pairs(
     series: Iterable[Runs], hourly: Iterable[Runs], job: Runs
 ) -> list[tuple[Runs, Runs]]:
-    """Pair each metric's runs with its hourly means, in the time zone and sensitivity of a job."""
-    hours = {means.metric: replace(means, timezone=job.timezone) for means in hourly}
-    own = (replace(runs, timezone=job.timezone, sensitivity=job.sensitivity) for runs in series)
+    """Pair each metric's runs with its hourly means, with the settings of a job's own runs."""
+
+    def with_settings(runs: Runs) -> Runs:
+        return replace(runs, timezone=job.timezone, sensitivity=job.sensitivity, goals=job.goals)
+
+    hours = {means.metric: with_settings(means) for means in hourly}
+    own = map(with_settings, series)
     return [(runs, hours.get(runs.metric, runs.only(slice(0)))) for runs in own]
 
 

@@ -20,9 +20,11 @@ class Scale:
     """The logarithmic scale of a series, and the changes on it that matter.
 
     Attributes:
-        difference_min: a smaller difference is never an anomaly, whatever its ratio.
+        difference_min: a smaller difference of one run is never an anomaly, whatever its ratio.
         outlier_fall, outlier_rise: the smallest ratios of an outlier to the usual value.
         level_fall, level_rise: the smallest ratios of a lasting change.
+        is_cost: whether the series is a duration, CPU time or memory. These are noisy on a shared
+            machine, so it takes a lasting change and not two runs to show a small difference.
         step: the value below which the scale is linear.
         is_signed: whether negative values are normal, so that zero is a value like any other.
     """
@@ -32,6 +34,7 @@ class Scale:
     outlier_rise: float = 2.0
     level_fall: float = math.inf
     level_rise: float = 1.25
+    is_cost: bool = True
     step: float = 1.0
     is_signed: bool = False
 
@@ -52,10 +55,13 @@ RESOURCES: Final = {
     "peak_memory_bytes": Scale(difference_min=64 * 2**20),
 }
 """Only their growth does harm."""
-REPORTED: Final = Scale(
-    difference_min=5, outlier_fall=1.75, outlier_rise=3.0, level_fall=1.75, level_rise=4.0
+COUNTS: Final = Scale(
+    difference_min=5, outlier_fall=1.25, outlier_rise=1.25, level_fall=1.25, is_cost=False
 )
-"""A count that falls has often lost data, while busy days and growth are normal."""
+FRACTIONS: Final = Scale(
+    difference_min=0, outlier_fall=1.1, outlier_rise=1.1, level_fall=1.1, is_cost=False
+)
+"""These ratios only matter for a metric that hardly varies, such as a model's score."""
 
 
 def is_reported(metric: str) -> bool:
@@ -76,9 +82,7 @@ def scale_of(runs: Runs) -> Scale:
     values = runs.duration_ms
     first = values[values != 0][:FIRST_VALUES]
     if not len(first) or ((first > 0) & (first == np.round(first))).all():
-        return REPORTED
+        return COUNTS
     size, is_signed = float(np.median(np.abs(first))), bool((first < 0).any())
     # Ratios mean nothing where values cross zero, so the scale is then linear around it.
-    return replace(
-        REPORTED, difference_min=0, step=size if is_signed else size / 1000, is_signed=is_signed
-    )
+    return replace(FRACTIONS, step=size if is_signed else size / 1000, is_signed=is_signed)

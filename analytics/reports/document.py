@@ -65,7 +65,11 @@ class Dots(msgspec.Struct, frozen=True):
 
 
 class Annotation(msgspec.Struct, frozen=True):
-    """An event on a time axis. `low` and `high` are the range that an anomaly has left."""
+    """An event on a time axis. `low` and `high` are the range that an anomaly has left.
+
+    `rank` orders the anomalies: the open and the harmful ones have the lowest.
+    A run or two that were only slow have none.
+    """
 
     kind: Literal[
         "anomaly", "incident", "edit", "fault", "current time", "proposed time", "competing job"
@@ -76,6 +80,7 @@ class Annotation(msgspec.Struct, frozen=True):
     end: str
     low: float | None = None
     high: float | None = None
+    rank: int | None = None
 
 
 class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -41,6 +41,16 @@ def rolling_rate(flags: NDArray[np.bool_], size: int) -> NDArray[np.float64]:
     return rates
 
 
+def streak_lengths(flags: NDArray[np.bool_]) -> NDArray[np.int64]:
+    """Return the number of consecutive true flags that end with each one.
+
+    >>> streak_lengths(np.array([True, False, True, True]))
+    array([1, 0, 1, 2])
+    """
+    indexes = np.arange(len(flags), dtype=np.int64)
+    return indexes - np.maximum.accumulate(np.where(flags, -1, indexes))
+
+
 def rolling_median(values: NDArray[np.float64], size: int, least: int) -> NDArray[np.float64]:
     """Return the median of up to `size` values before each one, or NaN if under `least`.
 
@@ -52,6 +62,23 @@ def rolling_median(values: NDArray[np.float64], size: int, least: int) -> NDArra
     import pandas as pd  # takes a second to import, so keep it out of node startup
 
     return pd.Series(values).rolling(size, min_periods=least).median().shift(1).to_numpy()
+
+
+def rolling_quantile(
+    values: NDArray[np.float64], size: int, least: int, quantile: float = 0.5
+) -> NDArray[np.float64]:
+    """Return a quantile of up to `size` known values before each one, or NaN if under `least`.
+
+    >>> rolling_quantile(np.array([1.0, 5.0, np.nan, np.nan, 9.0]), 2, 2)
+    array([nan, nan,  3.,  3.,  3.])
+    """
+    is_known = ~np.isnan(values)
+    if np.count_nonzero(is_known[:-1]) < least:
+        return np.full(len(values), np.nan)
+    import pandas as pd  # takes a second to import, so keep it out of node startup
+
+    quantiles = pd.Series(values[is_known]).rolling(size, min_periods=least).quantile(quantile)
+    return np.append(np.nan, quantiles.to_numpy())[np.cumsum(is_known) - is_known]
 
 
 def rolling_deviation(

@@ -12,7 +12,7 @@ import msgspec
 
 from analytics.reports.document import Report
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.job import Sensitivity
+from engine.model.jobs.job import MetricGoal, Sensitivity
 
 ESTABLISHED_AFTER_US: Final = 14 * 86_400_000_000
 """Age (two weeks) from which a job counts towards the cluster's load. Newer ones lack a pattern."""
@@ -29,6 +29,8 @@ class JobDirectory(msgspec.Struct):
     hosts: dict[JobId, str]
     sensitivities: dict[JobId, Sensitivity] = {}
     """The anomaly sensitivity of the jobs for which it is not the default."""
+    goals: dict[JobId, tuple[MetricGoal, ...]] = {}
+    """The bounds and directions of the jobs and workflow steps that have any."""
 
 
 class AnomalyRequest(msgspec.Struct):

@@ -4,10 +4,8 @@ sql: |
   -- As in anomaly detection, manual runs, reruns and backfills are left out.
   WITH periods AS (
     SELECT job_id, completed_at >= $since AS is_current, arg_max(job, completed_at) AS job, count(*) AS ran,
-      count(*) FILTER (is_failure) AS failures, ran - failures AS successes,
-      coalesce(median(duration_ms) FILTER (is_success), median(duration_ms)) AS median_ms,
-      avg(ln(1 + greatest(duration_ms, 0))) FILTER (is_success) AS level,
-      var_samp(ln(1 + greatest(duration_ms, 0))) FILTER (is_success) / successes AS level_variance
+      count(*) FILTER (is_failure) AS failures,
+      coalesce(median(duration_ms) FILTER (is_success), median(duration_ms)) AS median_ms
     FROM named_runs
     WHERE (is_success OR is_failure) AND trigger IN ('schedule', 'event', 'workflow')
       AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
@@ -31,17 +29,17 @@ sql: |
     )
     GROUP BY job_id
   ),
-  -- The detectors know a longer history, so they can confirm a change in fewer runs.
+  -- A change that began late in the previous period may have been confirmed only in this one.
   detected AS (
-    SELECT job_id, list(type) AS types FROM anomalies WHERE first_at >= $since AND first_at < $until GROUP BY job_id
+    SELECT job_id, list(type) AS types FROM measure_changes
+    WHERE first_at < $until AND (first_at >= $since OR (first_at >= $previous AND detected_at >= $since AND detected_at < $until))
+    GROUP BY job_id
   ),
   edited AS (
     SELECT job_id, list(change) AS edits FROM job_versions WHERE recorded_at >= $previous AND recorded_at < $until GROUP BY job_id
   ),
   tests AS (
     SELECT *, chance <= 0.002 OR (chance IS NOT NULL AND rate > rate_before AND list_contains(types, 'failures')) AS has_new_rate,
-      least(old.successes, new.successes) >= 5 AND abs(new.median_ms - old.median_ms) >= 500
-        AND abs(new.level - old.level) >= 4 * sqrt(old.level_variance + new.level_variance) AS has_new_level,
       new.ran <= (epoch($until::TIMESTAMPTZ) - epoch($since::TIMESTAMPTZ)) / 86400 + 1 AS is_at_most_daily
     FROM pairs LEFT JOIN chances USING (job_id) LEFT JOIN detected USING (job_id) LEFT JOIN edited USING (job_id)
   ),
@@ -53,8 +51,8 @@ sql: |
         WHEN new.ran IS NULL THEN if(old.ran >= 5 OR list_has_any(edits, ['disabled', 'deleted']), 'Stopped running', NULL)
         WHEN has_new_rate AND rate > rate_before THEN if(old.failures = 0, 'Started failing', 'Fails more often')
         WHEN has_new_rate THEN if(new.failures = 0, 'Stopped failing', 'Fails less often')
-        WHEN new.median_ms >= 1.25 * old.median_ms AND (has_new_level OR list_contains(types, 'slowdown')) THEN 'Slower'
-        WHEN old.median_ms >= 2 * new.median_ms AND (has_new_level OR list_contains(types, 'speedup')) THEN 'Faster'
+        WHEN list_contains(types, 'slowdown') THEN 'Slower'
+        WHEN list_contains(types, 'speedup') THEN 'Faster'
         WHEN is_at_most_daily AND old.failures = 0 AND new.failures > 0
           THEN if(new.failures = 1, 'Failed once', format('Failed {} times', new.failures)) END AS change
     FROM tests

@@ -28,9 +28,12 @@ sql: |
     UNION ALL BY NAME
     SELECT if(harm = 'high', 2, 3) AS rank, job_id, coalesce(present_name, job) AS job, score AS size, first_at AS since, evidence AS detail,
       CASE WHEN type = 'slowdown' THEN 'Slower than it used to be'
-        WHEN type = 'metric' THEN if(value = 0, 'A metric dropped to zero', 'Unusual metric')
+        WHEN change = 'No longer reported' THEN 'A metric is no longer reported'
+        WHEN change = 'Stopped moving' THEN 'A metric has stopped moving'
+        WHEN change = 'Dropped to zero' THEN 'A metric dropped to zero'
+        WHEN type = 'metric' THEN 'Unusual metric'
         ELSE 'Unusual runs' END AS problem
-    FROM anomalies LEFT JOIN (
+    FROM anomalies LEFT JOIN (SELECT id, change FROM measure_changes) USING (id) LEFT JOIN (
       SELECT job_id, arg_max(namespace || '/' || job_name, raft_index) AS present_name FROM job_versions GROUP BY job_id
     ) USING (job_id)
     WHERE state = 'open' AND harm <> 'low' AND type <> 'speedup' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')

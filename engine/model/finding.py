@@ -12,8 +12,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Final
 
 from engine.core.ids import ExecutionId, Instant, JobId
+
+CERTAIN_SCORE: Final = 10.0
+"""The score of an unusual zero, and of a value beyond the bound that its job's owner has set."""
 
 
 class FindingState(StrEnum):
@@ -92,6 +96,17 @@ class Finding:
     repeats: Recurrence | None = None
     metric: str = ""
     group: str = ""
+
+    @property
+    def is_single_slow_run(self) -> bool:
+        """Whether one run only needed more time or memory, on a night that was normal otherwise.
+
+        Charts mark such a run. It is not listed with the anomalies, and raises no alert.
+        """
+        is_cost = self.signal == "duration" or self.metric in ("cpu_ms", "peak_memory_bytes")
+        is_slow = self.value > self.high and self.score < CERTAIN_SCORE
+        is_single = self.detector == "duration_outlier" and self.runs == 1 and not self.group
+        return is_cost and is_slow and is_single
 
     def ended_before(self, before_us: Instant) -> bool:
         """Return whether the anomaly is resolved, and was last seen or imported before a time."""

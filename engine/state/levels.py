@@ -140,6 +140,7 @@ class Rules:
         self.hands_over_commands: Final = level >= 7
         self.has_periods: Final = level >= 7
         self.has_repeatable_jobs: Final = level >= 7
+        self.marks_demo_calendars_and_templates: Final = level >= 7
         self.reassigns_runs_by_namespace: Final = level >= 7
         self.records_incident_identities: Final = level >= 7
         self.records_version_origins: Final = level >= 7
@@ -150,6 +151,7 @@ class Rules:
         self.shows_behavior_in_documents: Final = level >= 7
         self.splits_cold_logs: Final = level >= 7
         self.stores_files: Final = level >= 7
+        self.watches_stale_metrics: Final = level >= 7
 
 
 @cache

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Literal
@@ -37,10 +38,12 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, list_and_details, offer_history
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
+from engine.model.workflows.workflow import is_step
 from pages.anomalies import feedback
 from pages.anomalies.charts import DETECTOR, anomaly_chart, detection_method, scored_runs
 from pages.anomalies.feedback import CHOSEN
 from pages.changes.changes import show_changes
+from pages.jobs.metric_goal import goal_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -399,6 +402,8 @@ def _actions(console: Console, finding: types.Finding) -> None:
             "Open job", icon=":material/work:", type="tertiary", key="finding_job"
         ):
             console.go("job", id=finding["job_id"])
+        if finding["signal"] in ("metric", "duration") and not finding["imported"]:
+            _goal(console, finding)
         if st.button("Permalink", icon=":material/link:", type="tertiary", key="finding_link"):
             console.go("anomalies", finding=finding["id"])
         if (group := finding.get("group_id", "")) not in ("", finding["id"]) and st.button(
@@ -407,6 +412,14 @@ def _actions(console: Console, finding: types.Finding) -> None:
             console.go("anomalies", finding=group)
         if finding["imported"]:
             st.caption("Imported: this cluster has no such job.")
+
+
+def _goal(console: Console, finding: types.Finding) -> None:
+    if is_step(finding["job_id"]):  # its goals are part of its workflow's definition
+        return
+    with suppress(ApiError):  # the user may be allowed to read only the job's runs
+        job = console.client.jobs.read(finding["job_id"])
+        goal_button(console, job, finding.get("metric", ""), "Set goal")
 
 
 def _action_buttons(console: Console, finding: types.Finding, note: str) -> None:

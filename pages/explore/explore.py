@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
 import orjson
@@ -85,11 +86,12 @@ def render(console: Console) -> None:
 
 
 def _anomalies(console: Console, drawn: types.RunChart) -> None:
-    """Name the anomalies that the chart marks, which shows the jobs that changed."""
-    marks = [mark for mark in drawn["chart"].get("annotations", ()) if mark["kind"] == "anomaly"]
+    """Rank the anomalies that the chart marks, which shows the jobs that changed."""
+    marks = [mark for mark in drawn["chart"].get("annotations", ()) if mark.get("rank")]
     if not marks:
         return
-    with card("Anomalies in this period", "the latest first", key="explore_anomalies"):
+    marks.sort(key=itemgetter("rank"))
+    with card("Anomalies in this period", "the most harmful first", key="explore_anomalies"):
         for mark in marks[:ANOMALIES_SHOWN]:
             console.link(plain(mark["text"]), "anomalies", finding=mark["id"])
         if marks[ANOMALIES_SHOWN:]:

@@ -10,12 +10,15 @@ import pytest
 from numpy.typing import ArrayLike
 
 from analytics.anomaly_detection import watch
+from analytics.anomaly_groups import combined, with_groups
 from analytics.feedback import harm
 from analytics.imported_history import replay
+from analytics.models.calendar_pattern import is_month_end
 from analytics.models.detector import METRIC_DETECTORS, judge
-from analytics.models.runs import Runs
+from analytics.models.runs import Runs, metric_pairs
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.model.finding import Finding, FindingState
+from engine.model.jobs.job import Better, MetricGoal
 
 MONDAY_US = 20_003 * DAY_US
 NIGHTS = np.arange(120)
@@ -36,12 +39,14 @@ def latest(
     durations: ArrayLike | None = None,
     known: Sequence[Finding] = (),
     gap_us: int = DAY_US,
+    goals: Sequence[MetricGoal] = (),
     **metrics: ArrayLike,
 ) -> list[Finding]:
     """Return the anomalies after the last run."""
     own = [series(values, name, gap_us) for name, values in metrics.items()]
     runs = series(np.full(len(own[0]), 6_000) if durations is None else durations, "", gap_us)
-    pairs = [(metric, metric) for metric in own]
+    runs = replace(runs, goals=tuple(goals))
+    pairs = metric_pairs(own, own, runs)
     return watch("job", runs, int(runs.at_us[-1]), None, known, metrics=pairs)
 
 
@@ -126,7 +131,7 @@ def test_a_halving_that_looks_like_a_weekend_is_found_at_its_third_run() -> None
 def test_metrics_that_drop_together_are_one_anomaly_and_a_zero_comes_first() -> None:
     found = latest(files=[1000] * 30 + [1], rows=[1000] * 30 + [0], size_bytes=[MIB] * 30 + [0])
     assert [anomaly.value for anomaly in found] == [0]
-    assert found[0].evidence.endswith("; also files, rows")
+    assert found[0].evidence == "rows: 0, usual is 1,000; also files, size_bytes"
 
 
 def test_growth_of_memory_is_reported_in_its_unit_unless_it_is_tiny() -> None:
@@ -144,7 +149,8 @@ def test_cpu_time_that_grows_with_the_duration_is_no_second_anomaly() -> None:
 
 def test_the_anomaly_of_a_metric_that_is_no_longer_reported_ends() -> None:
     [anomaly] = latest(rows=[1200] * 31 + [0])
-    [ended] = latest([6_000] * 40, [anomaly], rows=[1200] * 31 + [0])
+    missing, ended = latest([6_000] * 40, [anomaly], rows=[1200] * 31 + [0])
+    assert missing.evidence.startswith("rows: not reported since ")
     assert (ended.id, ended.state) == (anomaly.id, FindingState.RESOLVED)
 
 
@@ -167,3 +173,150 @@ def test_a_second_level_shift_has_its_own_date() -> None:
 def test_a_peak_every_second_week_is_learned() -> None:
     runs = series(noisy(np.where(NIGHTS % 14 == 10, 3_000_000, 600_000)))
     assert np.flatnonzero(judge("duration_outlier", runs).flagged).tolist() == [10, 24]
+
+
+def steady(level, size=70, spread=0.015, seed=1):
+    values = level * np.random.default_rng(seed).lognormal(0, spread, size)
+    return np.round(values) if level > 100 else values
+
+
+def changed(level, new, runs):
+    return np.append(steady(level, 60), steady(new, runs, seed=2))
+
+
+@pytest.mark.parametrize(
+    ("name", "level", "new"),
+    [("auc", 0.91, 0.66), ("mape", 6, 15), ("rows", 50_000, 100_000), ("rows", 50_000, 35_000)],
+)
+def test_a_change_is_one_anomaly_from_its_second_run_until_the_values_recover(name, level, new):
+    [first] = latest(**{name: changed(level, new, 2)})
+    values = changed(level, new, 60)
+    [later] = latest(known=[first], **{name: values})
+    assert (later.id, later.runs, later.state) == (first.id, 60, FindingState.OPEN)
+    [ended] = latest(known=[later], **{name: np.append(values, steady(level, 5))})
+    assert (ended.id, ended.runs, ended.note) == (first.id, 60, "back to normal")
+
+
+def test_usual_is_the_range_that_was_observed_on_such_days():
+    rows = np.tile([1000, 1010, 990, 1020, 980, 400, 410], 9)
+    [weekday], [weekend] = latest(rows=[*rows, 3000]), latest(rows=[*rows, *rows[:5], 1000])
+    assert weekday.evidence == "rows: 3,000, usual is 980 to 1,020"
+    assert weekend.evidence == "rows: 1,000, usual is 400 to 410"
+
+
+def test_a_count_that_was_always_zero_is_an_anomaly_while_it_is_not():
+    [first] = latest(rejected=[0] * 60 + [4000])
+    assert first.evidence == "rejected: 4,000, usual is 0"
+    [later] = latest(rejected=[0] * 60 + [*steady(4000, 40)], known=[first])
+    assert (later.id, later.runs, later.state) == (first.id, 40, FindingState.OPEN)
+    assert not latest(rejected=[0] * 60 + [1])
+    assert latest(rejected=[0] * 60 + [1, 1])
+
+
+def test_a_metric_that_is_no_longer_reported_is_an_anomaly_from_the_second_run():
+    assert not latest([6_000] * 61, rows=steady(500, 60))
+    [missing] = latest([6_000] * 62, rows=steady(500, 60))
+    assert (missing.detector, missing.runs, harm(missing)) == ("metric_missing", 2, "high")
+    [later] = latest([6_000] * 120, [missing], rows=steady(500, 60))
+    assert (later.id, later.state) == (missing.id, FindingState.OPEN)
+
+
+def test_a_metric_that_only_some_runs_report_is_not_missing():
+    runs, weekly = series([6_000] * 69), series(steady(500, 9), "rows", 7 * DAY_US)
+    assert not watch("job", runs, int(runs.at_us[-1]), metrics=[(weekly, weekly)])
+
+
+def test_a_metric_that_stops_moving_is_an_anomaly_until_it_moves():
+    rows = steady(50_000, 60, spread=0.18)
+    assert not latest(rows=[*rows, rows[-1]])
+    [stuck] = latest(rows=[*rows, *[rows[-1]] * 2])
+    assert stuck.evidence.startswith(f"rows: stuck at {rows[-1]:,.0f} since ")
+    [ended] = latest(rows=[*rows, *[rows[-1]] * 10, 50_000], known=[stuck])
+    assert (ended.id, ended.runs, ended.state) == (stuck.id, 10, FindingState.RESOLVED)
+
+
+def test_a_score_that_declines_slowly_is_an_anomaly():
+    [anomaly] = latest(auc=steady(0.9, 120, 0.004) * np.linspace(1, 0.75, 120))
+    assert anomaly.detector == "lasting_change"
+
+
+def test_a_further_change_is_a_new_anomaly_and_an_accepted_level_is_the_new_normal():
+    rows = changed(50_000, 100_000, 20)
+    [doubled] = latest(rows=rows)
+    again = latest(rows=[*rows, 200_000, 201_000], known=[doubled])
+    assert [anomaly.state for anomaly in again] == ["resolved", "open"]
+    accepted = replace(doubled, state=FindingState.RESOLVED, by="ada")
+    later = [*rows, *steady(100_000, 10)]
+    assert {anomaly.id for anomaly in latest(rows=later, known=[accepted])} <= {doubled.id}
+    assert latest(rows=[*later, 60_000], known=[accepted])[-1].value == 60_000
+
+
+def test_good_news_is_no_alarm():
+    assert not latest(rejected=changed(400, 0, 10), auc=changed(0.7, 0.9, 10))
+    assert not latest(
+        rows=changed(500, 1500, 10), goals=[MetricGoal(name="rows", better=Better.HIGHER)]
+    )
+    both = [MetricGoal(name="rejected", better=Better.NEITHER)]
+    assert latest(rejected=changed(400, 0, 10), goals=both)
+
+
+def test_a_bound_applies_from_the_first_run_and_replaces_the_test_on_its_side():
+    goals = [MetricGoal(name="auc", at_least=0.8)]
+    [anomaly] = latest(auc=[0.79], goals=goals)
+    assert anomaly.evidence == "auc: 0.79, should be at least 0.8"
+    assert latest(auc=[0.79] * 200, known=[anomaly], goals=goals)[0].state is FindingState.OPEN
+    assert not latest(auc=changed(0.99, 0.85, 10), goals=goals)
+
+
+def test_an_anomaly_ends_when_its_owner_calls_the_value_good():
+    [anomaly] = latest(rows=changed(500, 1500, 5))
+    goals = [MetricGoal(name="rows", better=Better.HIGHER)]
+    [ended] = latest(rows=changed(500, 1500, 6), known=[anomaly], goals=goals)
+    assert ended.state is FindingState.RESOLVED
+
+
+def test_a_single_slow_run_is_only_a_dot_unless_it_breaks_a_bound():
+    durations = [6_000] * 30 + [30_000]
+    assert latest(durations)[0].is_single_slow_run
+    assert not latest([*durations, 30_000])[0].is_single_slow_run
+    [anomaly] = latest(durations, goals=[MetricGoal(name="duration_ms", at_most=20_000)])
+    assert (anomaly.is_single_slow_run, harm(anomaly)) == (False, "medium")
+
+
+def test_a_night_without_rows_is_one_anomaly_that_the_metric_leads():
+    [anomaly] = latest([60_000] * 30 + [900], rows=[1200] * 30 + [0])
+    assert anomaly.evidence == "rows: 0, usual is 1,200; also the duration"
+    [fast] = latest([60_000] * 30 + [900])
+    reports = [
+        replace(own, id=f"{own.id}{job}", job_id=f"{own.id}{job}")
+        for own in (fast, anomaly)
+        for job in range(12)
+    ]
+    grouped = with_groups(reports, [], lambda _: "shop", {"shop": 24})
+    assert len({member.group for member in grouped}) == 1
+    assert combined(grouped).evidence.startswith("24 jobs in one night, for example rows: 0")
+
+
+def harmless_histories():
+    days, rows = np.arange(240), steady(50_000, 240, 0.03)
+    at_us = series(rows).at_us
+    week = np.where(days % 7 < 5, 1, 0.4)
+    christmas = int(np.searchsorted(at_us, np.datetime64("2024-12-25", "us").astype(np.int64)))
+    month_ends = is_month_end(at_us, "UTC")
+    return {
+        "weekends": rows * week,
+        "closed on weekends": rows * (days % 7 < 5),
+        "a holiday": rows * np.where(days == 150, 0.5, week),
+        "two holidays in a row": rows * np.where(np.isin(days, (150, 151)), 0.4, week),
+        "Christmas": rows * np.where(abs(days - christmas - 3) <= 4, 0.4, week),
+        "steady growth": rows * 1.01**days,
+        "seasons": rows * (1 + 0.15 * np.sin(days * 2 * np.pi / 365)),
+        "a busy month end": rows * np.where(month_ends, 1.15, 1),
+        "a small count": np.random.default_rng(1).poisson(3, 240),
+        "a running total": np.cumsum(rows),
+    }
+
+
+@pytest.mark.parametrize("name", harmless_histories())
+def test_a_harmless_change_raises_no_anomaly(name):
+    assert ever(np.round(harmless_histories()[name])) == []

@@ -1,130 +1,127 @@
-"""Benchmark of anomaly detection on real daily counts, with planted drops.
+"""Benchmark of anomaly detection on the metrics of real daily jobs, with planted changes.
 
-    python -m tests.bench.metric_anomalies FOLDER
+Tune only on `metrics-tuning`, and then measure the held-out jobs with `metrics`. An alarm is any
+anomaly in an unchanged history, which includes its holidays and real incidents. A change is planted
+in one metric and lasts. It is found only if it raises an alarm that was not there anyway.
 
-Each CSV file in the folder is one daily job: a date, and then one column for each of its metrics.
-An alarm is any anomaly in an unchanged history, which includes its holidays and real incidents. A
-drop is planted in one metric, and is found only if it raises an alarm that was not there anyway.
+Harmless changes must raise no alarm. The histories have weekends, public holidays, seasons and days
+without a run; `tests/analytics/test_metric_anomalies.py` has all ten kinds.
 """
 
 from __future__ import annotations
 
-import csv
-import sys
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 from zlib import crc32
 
 import numpy as np
-from numpy.typing import NDArray
 
 from analytics.anomaly_detection import watch
 from analytics.models.runs import Runs
 from analytics.stats.windows import rolling_deviation, rolling_median
 from engine.core.clock import DAY_US
 from tests.bench.anomalies import count_alarms
+from tests.bench.metric_histories import metric_histories
+from tests.bench.table import Row
 
 LEARNING_RUNS = 28
-PLANTS_PER_JOB = 12
+PLANTS_PER_JOB = 10
+FOUND_BY_RUN = 2
 MEDIAN_RUNS = 28
-QUIET_RUNS = 5
+QUIET_RUNS = 2
 """As in Chronos, flagged runs that are at most this far apart are one alarm."""
 BUDGET = 0.3
-DROPS = (("drops to zero", 0.0, (1,)), ("halvings", 0.5, (1, 3, 7)))
-"""Each drop's factor, and the numbers of runs within which it should be found."""
+CHANGES = {
+    "a load is empty": ("rows", lambda values, _: 0 * values),
+    "a load is cut to a tenth": ("rows", lambda values, _: np.round(values / 10)),
+    "a load halves": ("rows", lambda values, _: np.round(values / 2)),
+    "a load doubles": ("rows", lambda values, _: 2 * values),
+    "a load repeats the day before": ("rows", lambda values, last: 0 * values + last),
+    "a load no longer reports rows": ("rows", lambda values, _: np.nan * values),
+    "a load begins to reject rows": ("rejected", lambda values, _: values + 40),
+    "a total is in cents": ("total", lambda values, _: 100 * values),
+    "a total falls by 30%": ("total", lambda values, _: 0.7 * values),
+    "an average rises by 20%": ("mean", lambda values, _: 1.2 * values),
+    "another 30% of the values are missing": ("missing", lambda values, _: values + 0.3),
+    "a model's AUC falls to chance": ("auc", lambda values, _: 0.5 + (values - values.mean())),
+    "a model's AUC loses a quarter": ("auc", lambda values, _: 0.75 * values),
+    "a model's error grows 2.5-fold": ("mape", lambda values, _: 2.5 * values),
+    "a model's predictions fall by a quarter": ("mean_prediction", lambda values, _: 0.75 * values),
+}
+"""The metric that each change affects, and its new values, given the real ones and the last one."""
 
 
-def read_job(path: Path) -> list[Runs]:
-    """Return a job's metrics."""
-    with path.open() as file:
-        (_, *names), *rows = csv.reader(file)
-    at_us = np.array([row[0] for row in rows], "datetime64[us]").astype(np.int64)
-    values = np.array([row[1:] for row in rows], float).T
-    return [
-        replace(Runs.of_values(at_us, column), metric=name)
-        for name, column in zip(names, values, strict=True)
-    ]
+def metric_anomalies(*, held_out: bool) -> Iterator[Row]:
+    """Report the alarms and the planted changes found, for Chronos and for a rolling median."""
+    jobs = {name: _series(days) for name, days in metric_histories(held_out=held_out).items()}
+    months = sum(np.ptp(job[0].at_us) for job in jobs.values()) / (30 * DAY_US)
+    alarms = sum(count_alarms(_runs_of(job[0]), metrics=job) for job in jobs.values())
+    threshold, median_alarms = _median_threshold([*jobs.values()], BUDGET * months)
+    yield Row(
+        f"monthly alarms per job, {len(jobs)} jobs, {months:.0f} months: Chronos / rolling median",
+        f"{alarms / months:.2f} / {median_alarms / months:.2f}",
+    )
+    shares = []
+    for change in CHANGES:
+        cases = [case for name, job in jobs.items() for case in plant(change, name, job)]
+        found = [(chronos_finds(*case), _median_finds(*case, threshold)) for case in cases]
+        shares.append(np.mean(found, axis=0))
+        yield Row(f"{change}, of {len(cases)}", " / ".join(f"{share:.0%}" for share in shares[-1]))
+    means = np.mean(shares, axis=0)
+    yield Row("the mean of all changes", " / ".join(f"{share:.1%}" for share in means))
 
 
-def plant(name: str, metrics: list[Runs], factor: float) -> Iterator[tuple[Runs, Runs, int]]:
-    """Yield a metric, a copy that drops at a random run and stays down, and the run's index."""
-    chance = np.random.default_rng(crc32(f"{name} {factor}".encode()))
-    for number in range(PLANTS_PER_JOB):
-        runs = metrics[number % len(metrics)]
-        start = (
-            int(chance.choice(np.flatnonzero(runs.duration_ms[LEARNING_RUNS:-7]))) + LEARNING_RUNS
-        )
-        values = runs.duration_ms.copy()
-        values[start:] = np.round(factor * values[start:])
-        yield runs, replace(runs, duration_ms=values), start
+def _series(days):
+    at_us = days.index.to_numpy().astype("datetime64[us]").astype(np.int64)
+    return [replace(Runs.of_values(at_us, days[name].to_numpy()), metric=name) for name in days]
 
 
-def chronos_flags(metric: Runs, index: int) -> set[tuple[str, bool]]:
-    """Return each anomaly of low values that ends with a run: its ID, and if it is a zero."""
-    past, now_us = metric.only(slice(index + 1)), int(metric.at_us[index])
-    anomalies = watch("job", past.only(slice(0)), now_us, metrics=[(past, past)])
-    return {
-        (found.id, found.value == 0)
-        for found in anomalies
-        if found.last_us == now_us and found.value < found.low
-    }
+def _runs_of(metric):
+    return replace(metric, metric="", duration_ms=np.ones(len(metric)))
 
 
-def median_scores(metric: Runs) -> NDArray[np.float64]:
-    """Return how many robust deviations each log value is below the rolling median."""
-    values = np.log1p(metric.duration_ms)
+def plant(change, name, metrics):
+    """Yield a metric up to a random run, and a copy in which the last runs have the change."""
+    metric_name, changed = CHANGES[change]
+    chance = np.random.default_rng(crc32(f"{name} {change}".encode()))
+    for metric in (metric for metric in metrics if metric.metric == metric_name):
+        for end in chance.integers(LEARNING_RUNS + FOUND_BY_RUN, len(metric), PLANTS_PER_JOB):
+            real = metric.only(slice(end))
+            values = real.duration_ms.copy()
+            values[-FOUND_BY_RUN:] = changed(values[-FOUND_BY_RUN:], values[-FOUND_BY_RUN - 1])
+            yield real, replace(real, duration_ms=values)
+
+
+def chronos_finds(real, changed):
+    def alarms(metric):
+        reported = metric.only(~np.isnan(metric.duration_ms))
+        found = watch("job", _runs_of(real), int(real.at_us[-1]), metrics=[(reported, reported)])
+        return {anomaly.id for anomaly in found if anomaly.last_us >= real.at_us[-FOUND_BY_RUN]}
+
+    return bool(alarms(changed) - alarms(real))
+
+
+def _median_scores(metric):
+    """Return how many robust deviations each log value is from the rolling median."""
+    values = np.log(np.maximum(metric.duration_ms, 1e-3))
     median = rolling_median(values, MEDIAN_RUNS, 7)
     deviation = np.maximum(0.01, rolling_deviation(values, median, MEDIAN_RUNS, 7))
-    return np.nan_to_num((median - values) / deviation)
+    return np.nan_to_num(np.abs(values - median) / deviation)
 
 
-def median_threshold(jobs: list[list[Runs]], alarms_max: float) -> tuple[float, int]:
+def _median_finds(real, changed, threshold):
+    is_new = (_median_scores(changed) > threshold) & (_median_scores(real) <= threshold)
+    return bool(is_new[-FOUND_BY_RUN:].any())
+
+
+def _median_threshold(jobs, alarms_max):
     """Return the lowest threshold down to which the rolling median stays within the budget."""
-    scores = [np.max([median_scores(metric) for metric in job], axis=0) for job in jobs]
+    scores = [np.max([_median_scores(metric) for metric in job], axis=0) for job in jobs]
     best = np.inf, 0
-    for threshold in np.geomspace(200, 1, 200):
+    for threshold in np.geomspace(2000, 1, 400):
         flagged = (np.flatnonzero(score > threshold) for score in scores)
         alarms = sum(int((np.diff(at, prepend=-99) > QUIET_RUNS).sum()) for at in flagged)
         if alarms > alarms_max:
             break
         best = threshold, alarms
     return best
-
-
-def report(folder: Path) -> Iterator[str]:
-    """Describe the alarms and the drops found, for Chronos and for a rolling median."""
-    jobs = {path.stem: read_job(path) for path in sorted(folder.glob("*.csv"))}
-    months = sum(np.ptp(job[0].at_us) for job in jobs.values()) / (30 * DAY_US)
-    alarms = {
-        name: count_alarms(
-            replace(job[0], metric="", duration_ms=np.ones(len(job[0]))), metrics=job
-        )
-        for name, job in jobs.items()
-    }
-    threshold, median_alarms = median_threshold([*jobs.values()], BUDGET * months)
-    yield (
-        f"{len(jobs)} jobs, {sum(map(len, jobs.values()))} metrics, {months:.0f} months: {alarms}"
-    )
-    yield ("Chronos / rolling median")
-    yield (f"monthly alarms: {sum(alarms.values()) / months:.2f} / {median_alarms / months:.2f}")
-    for title, factor, limits in DROPS:
-        cases = [case for name, job in jobs.items() for case in plant(name, job, factor)]
-        delays = []
-        for real, changed, start in cases:
-            during = range(start, start + max(limits))
-            is_new = (median_scores(changed) > threshold) & (median_scores(real) <= threshold)
-            chronos = (
-                at
-                for at in during
-                if (ids := chronos_flags(changed, at)) and ids - chronos_flags(real, at)
-            )
-            median = (at for at in during if is_new[at])
-            delays.append([next(found, np.inf) - start for found in (chronos, median)])
-        for limit in limits:
-            shares = " / ".join(f"{share:.1%}" for share in (np.array(delays) < limit).mean(axis=0))
-            yield (f"{title} found by run {limit}, of {len(cases)}: {shares}")
-
-
-if __name__ == "__main__":
-    sys.stdout.writelines(f"{line}\n" for line in report(Path(sys.argv[1])))

@@ -46,7 +46,14 @@ class ChartHistory:
         for name, table in (EXPORTED | COMPUTED).items():
             columns = ", ".join(f'"{column.name}" {column.type}' for column in table.columns)
             self._db.execute(f"CREATE TABLE {name} ({columns})")
-        for name in ("runs", "named_runs", "run_results", "metric_values", "anomalies"):
+        for name in (
+            "runs",
+            "named_runs",
+            "run_results",
+            "metric_values",
+            "anomalies",
+            "measure_changes",
+        ):
             self._db.execute(f"CREATE VIEW {name} AS {VIEWS[name].definition}")
 
     def fill(self, **frames):

@@ -162,7 +162,7 @@ def _describe_anomaly(
     failures = runs.failed if runs.failure_counts is None else runs.failure_counts
     own = recent[recent >= failed[0]]
     others = np.setdiff1d(np.arange(failed[0], last + 1), own)
-    clock = f"{worst.hour:02}:00 to {(worst.hour + 1) % HOURS:02}:00"
+    clock = f"{worst.hour:02}:00 to {(worst.hour + 1) % HOURS:02}:00 {runs.timezone}"
     description = f"{clock}: {failures[own].sum()} of {run_counts[own].sum()} runs failed"
     description += f" since {day}"
     if is_over:

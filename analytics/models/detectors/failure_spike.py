@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.frequency import SHORT_HISTORY_RUNS, usual_gap_us
 from analytics.models.runs import Runs
-from analytics.stats.windows import rolling_rate
+from analytics.stats.windows import rolling_rate, streak_lengths
 from engine.core.clock import DAY_US, HOUR_US
 
 WINDOW = 20
@@ -60,16 +60,6 @@ class FailureSpike:
             high=usual + tolerated / window,
             score=rate * window / (tolerated + 1) + 1e-9,
         )
-
-
-def streak_lengths(failed: NDArray[np.bool_]) -> NDArray[np.int64]:
-    """Return the number of consecutive failures that end with each run.
-
-    >>> streak_lengths(np.array([True, False, True, True]))
-    array([1, 0, 1, 2])
-    """
-    indexes = np.arange(len(failed), dtype=np.int64)
-    return indexes - np.maximum.accumulate(np.where(failed, -1, indexes))
 
 
 def _tolerated_streaks(failed: NDArray[np.bool_], chance_max: float) -> NDArray[np.int64]:

@@ -14,10 +14,12 @@ from analytics.charts.units import metric_unit
 from analytics.models.baseline import HOURS_MAX, Baseline, find_baseline
 from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_change, format_local_day
-from analytics.models.metric_habits import is_counter, zero_habits
+from analytics.models.goals import goal_of, watches_falls, watches_rises
+from analytics.models.metric_habits import is_often_zero
 from analytics.models.runs import Runs
-from analytics.models.scale import Scale, is_reported, scale_of
-from analytics.stats.arrays import Floats
+from analytics.models.scale import Scale, scale_of
+from analytics.models.usual import is_year_end
+from analytics.stats.arrays import Floats, Ints
 from analytics.stats.change_points import (
     AFTER_MIN,
     BEFORE_MIN,
@@ -25,12 +27,13 @@ from analytics.stats.change_points import (
     VALUES_MIN,
     running_median,
 )
-from analytics.stats.hours import hours_of_week
+from analytics.stats.hours import hours_of_week, local_times
 from analytics.stats.level import BEFORE_MAX, trimmed_mean
 from analytics.stats.onset import onset
 from analytics.stats.seasonality import seasonal_effects
 from analytics.stats.windows import MAD_TO_DEVIATION, rolling_median
 from engine.core.clock import DAY_US
+from engine.model.jobs.job import Better
 
 RECOVERED: Final = 0.5
 """An anomaly ends once the level is within this fraction of the expected range from normal."""
@@ -38,6 +41,10 @@ GRADUAL_MIN: Final = 5
 """A change is gradual if a slope that begins this many values before its shift fits better."""
 EARLIER_STEPS_MIN: Final = 1 / 3
 """Smaller shifts before a large one belong to its change if they make up this fraction of it."""
+GRADUAL_DEVIATIONS: Final = 12.0
+GRADUAL_RATIO_MAX: Final = 2.0
+"""A metric's level may drift by that many deviations of a single run, up to this ratio."""
+GROWTH_RATIO: Final = 100.0
 GROWTH_STAGES: Final = 3
 STAGE_VALUES_MIN: Final = 8
 GROWTH_US_MIN: Final = 21 * DAY_US
@@ -66,23 +73,27 @@ class LastingChange:
         """Score the level of recent durations (`value`) against the normal range."""
         scale = scale_of(runs)
         if runs.metric:
-            # Zeros are left to the outlier detector, which reports them at once.
+            # Zeros are left to the outlier detector, which reports them at once. So is Christmas.
             is_level = runs.duration_ms > 0
+            if not scale.is_cost:
+                is_level &= ~is_year_end(local_times(runs.at_us, runs.timezone))
             if not is_level.all():
                 result = self.judge(runs.only(is_level))
                 result = result if _can_shift(runs, scale) else replace(result, lasting=())
                 return result.spread(np.flatnonzero(is_level), len(runs))
             runs = replace(runs, duration_ms=runs.duration_ms / scale.step)
         value, normal = _trailing_medians(runs)
+        baseline = find_baseline(runs)
+        if not scale.is_cost:
+            scale = _with_own_ratios(scale, baseline, runs)
         score = _score(value - normal, scale)
         width = np.ones(len(runs))
-        baseline = find_baseline(runs)
         anomalies = []
         changes = list(_changes(baseline, scale))
         if all(change.end < len(baseline.at_us) for change in changes):
-            changes += _growth(baseline, changes[-1].end if changes else 0, scale)
+            changes += _drift(baseline, changes[-1].end if changes else 0, scale)
         for change in changes:
-            if runs.metric and not _matters(change, runs, scale):
+            if not _matters(change, runs, scale):
                 continue
             anomaly = _describe(change, baseline, runs, scale)
             anomalies.append(anomaly)
@@ -122,15 +133,25 @@ class _Change:
 
 def _can_shift(runs: Runs, scale: Scale) -> bool:
     """Return whether a metric with zeros or negative values has a level at all."""
-    return not scale.is_signed and not zero_habits(runs)[0][-1]
+    return not scale.is_signed and not is_often_zero(runs)[-1]
+
+
+def _with_own_ratios(scale: Scale, baseline: Baseline, runs: Runs) -> Scale:
+    """Return a metric's scale with the ratios of a gradual change that its own variation gives."""
+    steps = np.abs(np.diff(baseline.values))
+    noise = MAD_TO_DEVIATION * float(np.median(steps)) / np.sqrt(2) if len(steps) else 0.0
+    ratio = float(np.exp(min(GRADUAL_DEVIATIONS * noise, np.log(GRADUAL_RATIO_MAX))))
+    ratio = max(scale.level_fall, ratio)
+    # Most counts grow with the business, so growth needs no attention unless less is better.
+    rise = ratio if goal_of(runs).better is Better.LOWER else GROWTH_RATIO
+    return replace(scale, level_fall=ratio, level_rise=rise)
 
 
 def _matters(change: _Change, runs: Runs, scale: Scale) -> bool:
-    """Return whether a metric changed by more than a tiny amount, and is not just counting up."""
+    """Return whether a change is no good news, and for a metric, more than a tiny amount."""
     before, after = scale.from_log(np.array([change.normal, change.levels[change.end - 1]]))
-    if is_reported(runs.metric) and is_counter(runs.duration_ms)[-1] and after > before:
-        return False
-    return bool(abs(after - before) >= scale.difference_min)
+    is_watched = watches_rises(goal_of(runs)) if after > before else watches_falls(goal_of(runs))
+    return is_watched and (not runs.metric or bool(abs(after - before) >= scale.difference_min))
 
 
 def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:
@@ -192,13 +213,22 @@ def _changes(baseline: Baseline, scale: Scale) -> Iterator[_Change]:
         is_normal[begin:end] = False
 
 
-def _growth(baseline: Baseline, since: int, scale: Scale) -> list[_Change]:
+def _drift(baseline: Baseline, since: int, scale: Scale) -> list[_Change]:
+    """Return the steady growth that lasts until the latest value, or a metric's steady decline."""
+    growth = _growth(baseline.at_us, baseline.values, since, scale.level_rise)
+    if growth or scale.is_cost:
+        return growth
+    declines = _growth(baseline.at_us, -baseline.values, since, scale.level_fall)
+    return [replace(fall, normal=-fall.normal, levels=-fall.levels) for fall in declines]
+
+
+def _growth(at_us: Ints, values: Floats, since: int, ratio_min: float) -> list[_Change]:
     """Return the steady growth that lasts until the latest value, if any began after `since`.
 
     A slope has no level shifts, because each stretch of it varies as much as it differs from the
     next. The latest values are therefore split into stages, of which each must exceed the last.
     """
-    at_us, values, rise = baseline.at_us, baseline.values, float(np.log(scale.level_rise))
+    rise = float(np.log(ratio_min))
     size = (len(values) - since) // GROWTH_STAGES
     while size >= STAGE_VALUES_MIN:
         start = len(values) - GROWTH_STAGES * size

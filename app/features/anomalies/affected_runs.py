@@ -6,10 +6,11 @@ from dataclasses import replace
 from typing import Final
 
 from analytics.anomaly_detection import runs_needed
-from analytics.feedback import FAILING_HOUR, anomaly_type, is_sustained
+from analytics.feedback import FAILING_HOUR, STALE_DETECTORS, anomaly_type, is_sustained
 from analytics.models.detector import current_name, examined_series, judge
 from analytics.models.runs import Runs
 from app.features.anomalies.schemas import AnomalyRuns
+from app.features.anomalies.scoring import with_settings
 from engine.core.clock import HOUR_US, rfc3339
 from engine.history.readable import Readable, fetch_all, read_job_metrics, read_job_runs
 from engine.history.storage.sqlfiles import sql
@@ -58,7 +59,7 @@ def affected_runs(history: Readable, finding: Finding, job: Job | None) -> Anoma
 def _filter_kind(finding: Finding) -> str:
     if finding.detector == FAILING_HOUR:
         return "hour"
-    if is_sustained(finding):
+    if is_sustained(finding) or finding.detector in STALE_DETECTORS:
         return "level"
     if anomaly_type(finding) == "failures":
         return "failures"
@@ -77,7 +78,6 @@ def _outliers(history: Readable, finding: Finding, job: Job | None) -> list[str]
         else:
             table = read_job_runs(db, jobs, most, scheduled_only=False, until_us=until_us)
     runs = replace(Runs.of_table(table, job.spec.timezone if job else "UTC"), metric=finding.metric)
-    if job:
-        runs = replace(runs, sensitivity=job.spec.anomaly_sensitivity)
-    [runs] = examined_series(name, runs)
-    return list(map(str, runs.ids[judge(name, runs).flagged]))
+    [runs] = examined_series(name, with_settings(runs, job, ()))
+    is_affected = judge(name, runs).flagged | (runs.at_us == finding.first_us)
+    return list(map(str, runs.ids[is_affected]))

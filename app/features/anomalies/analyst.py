@@ -27,11 +27,13 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.errors import ChronosError
 from engine.core.extensions import extension_names
+from engine.core.ids import JobId
 from engine.dispatch.target_names import job_server_name, uses_shared_server
 from engine.history.export.exporter import export_progress
 from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
-from engine.model.jobs.job import Job, Sensitivity
+from engine.model.jobs.job import Job, MetricGoal, Sensitivity
+from engine.model.workflows.workflow import step_job_id
 from engine.raft.store import Store
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
@@ -129,7 +131,7 @@ class AnomalyMonitor:
             try:
                 await self._begin_round()
                 index, _ = await asyncio.to_thread(export_progress, self._export_dir)
-                if not await asyncio.to_thread(can_have_anomalies, self._export_dir):
+                if not await asyncio.to_thread(self._is_worth_a_round):
                     self._progress = AnalysisProgress(index)
                     continue
                 async with WorkerProcess(
@@ -144,6 +146,10 @@ class AnomalyMonitor:
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError, duckdb.Error) as error:
                 self._record_failure()
                 log.warning("anomaly detection round failed", error=describe_error(error))
+
+    def _is_worth_a_round(self) -> bool:
+        # An owner's bound applies from a job's first run.
+        return can_have_anomalies(self._export_dir) or bool(_goals(self._store.view.jobs()))
 
     def _record_failure(self) -> None:
         self._progress.has_failed = self._has_new_runs = True
@@ -285,4 +291,13 @@ def _job_directory(jobs_of: Callable[[], Sequence[Job]]) -> JobDirectory:
             for job in jobs
             if job.spec.anomaly_sensitivity is not Sensitivity.NORMAL
         },
+        goals=_goals(jobs),
     )
+
+
+def _goals(jobs: Sequence[Job]) -> dict[JobId, tuple[MetricGoal, ...]]:
+    goals = {job.id: job.spec.goals for job in jobs if job.spec.goals}
+    for job in jobs:
+        steps = job.spec.steps.items()
+        goals |= {step_job_id(job.id, name): step.goals for name, step in steps if step.goals}
+    return goals

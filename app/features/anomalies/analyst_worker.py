@@ -230,7 +230,7 @@ class AnomalyScanner:
         hourly = set(jobs) - self._scanned_this_hour
         self._scanned_this_hour |= hourly
         with_open = {job for job in jobs if any(map(_is_open, known.get(job, ())))}
-        required = set(jobs) if self._has_added_detectors else with_open
+        required = set(jobs) if self._has_added_detectors else with_open | self._jobs.goals.keys()
         candidates = [
             job
             for job in jobs
@@ -249,7 +249,9 @@ class AnomalyScanner:
             try:
                 past, by_hour = history.runs(zone), replace(hours.get(job, NO_HOURS), timezone=zone)
                 sensitivity = self._jobs.sensitivities.get(workflow_id(job), Sensitivity.NORMAL)
-                past = replace(past, sensitivity=sensitivity)
+                goals = self._jobs.goals.get(job, ())
+                past = replace(past, sensitivity=sensitivity, goals=goals)
+                by_hour = replace(by_hour, goals=goals)
                 series = (values.runs(zone, name) for name, values in history.metrics.items())
                 metrics = metric_pairs(series, metric_hours.get(job, ()), past)
                 yield from watch(

@@ -118,7 +118,8 @@ async def list_findings(
         Query(
             description=(
                 "List a group of anomalies as one, unless `job_id` or `feedback` is given. By "
-                "default, only jobs that fail together are listed as one."
+                "default, only jobs that fail together are listed as one. If true, single slow "
+                "runs are left out too, unless `type` or `feedback` is given."
             )
         ),
     ] = None,
@@ -127,10 +128,12 @@ async def list_findings(
     services = services_of(request)
     states = parse_choices("state", [state], [*FindingState], "an anomaly state") if state else None
     only = await find_job_id(services, job_id, namespace) if job_id else None
+    lists_slow_runs = not grouped or bool(only_type or feedback)
     selected = [
         finding
         for finding in services.view.findings()
         if not is_orphaned(finding, services.view)
+        and (lists_slow_runs or not finding.is_single_slow_run)
         and (only is None or finding.job_id == only)
         and (not namespace or (services.view.job(finding.job_id) or finding).namespace == namespace)
         and (only_type is None or anomaly_type(finding) == only_type)

@@ -98,7 +98,10 @@ class ImportScanner:
         for read in self._read(ready, run_counts):
             job, self._is_saved = read.job, False
             zone, recorded = directory.zones.get(job, "UTC"), known.get(job, ())
-            runs, hours = replace(read.runs, timezone=zone), replace(read.hours, timezone=zone)
+            goals = directory.goals.get(job, ())
+            runs, hours = (
+                replace(series, timezone=zone, goals=goals) for series in (read.runs, read.hours)
+            )
             runs = replace(runs, sensitivity=directory.sensitivities.get(job, Sensitivity.NORMAL))
             portion = read._replace(runs=runs, hours=hours)
             try:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import takewhile
 
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.anomaly_detection import describe_detector, runs_needed
+from analytics.anomaly_detection import describe_detector, runs_needed, with_accepted_levels
+from analytics.feedback import STALE_DETECTORS
 from analytics.models.detector import (
     METRIC_DETECTORS,
+    OUTLIER_DETECTOR,
     SUSTAINED_DETECTORS,
     current_name,
     detectors,
@@ -32,6 +35,8 @@ from engine.core.clock import HOUR_US, rfc3339
 from engine.core.ids import qualified_ref
 from engine.core.registry import UnknownName
 from engine.history.readable import Ended
+from engine.model.finding import Finding
+from engine.model.jobs.job import Job
 
 
 def score_runs(
@@ -44,7 +49,7 @@ def score_runs(
     subject = job or imported
     assert subject is not None  # find_job raises if the job is unknown
     job_id, zone = subject.id, job.spec.timezone if job else "UTC"
-    name = current_name(name or "duration_outlier")
+    name = OUTLIER_DETECTOR if name in (None, "", *STALE_DETECTORS) else current_name(str(name))
     try:
         chosen = detectors.get(name)
     except UnknownName as error:
@@ -67,15 +72,14 @@ def score_runs(
     past = replace(Runs.of_table(table, zone), metric=metric)
     if by_hour and until_us is not None:
         past = past.only(past.at_us <= until_us)
-    if job and not by_hour:
-        past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
+    job_findings = [finding for finding in services.view.findings() if finding.job_id == job_id]
+    past = with_settings(past, job, job_findings)
     # Of a job's scheduled and event runs, show the series that was unusual most recently.
     scored = [(series, judge_runs(name, series)) for series in examined_series(name, past)]
     past, judged = max(scored, key=lambda pair: pair[0].at_us[pair[1].flagged].max(initial=0))
     run_count, judged = len(past), judged.only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged
-    job_findings = [finding for finding in services.view.findings() if finding.job_id == job_id]
     return {
         "job_id": job_id,
         "detector": name,
@@ -124,6 +128,13 @@ def score_runs(
         "timezone": job.spec.timezone if job else "",
         "findings": [finding_document(finding, job) for finding in reversed(job_findings)],
     }
+
+
+def with_settings(runs: Runs, job: Job | None, known: Sequence[Finding]) -> Runs:
+    """Return runs with what detection knows of their job: its settings and accepted levels."""
+    if job is not None:
+        runs = replace(runs, sensitivity=job.spec.anomaly_sensitivity, goals=job.spec.goals)
+    return with_accepted_levels(runs, known)
 
 
 def _summarize_flags(flagged: NDArray[np.bool_]) -> Verdict:

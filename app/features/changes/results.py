@@ -8,10 +8,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from analytics.charts.units import duration
+from analytics.models.change import is_unusual
 from analytics.table_changes import value_kind
 from app.features.changes.ranking import Change, Weight
 from app.features.changes.records import StepRecord
-from app.features.changes.usual import is_new_text, is_unusual, number, usual_range
+from app.features.changes.usual import is_new_text, number, usual_range
 from app.features.changes.wording import abridged, named, quoted
 from engine.core.english import counted, file_size
 from engine.model.runs.tables import TableProfile, table_format, table_name

@@ -10,10 +10,11 @@ from typing import Any, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 
+from analytics.models.change import is_unusual
 from app.api.problems import Refusal
 from app.features.changes.ranking import Change, Weight, words_of
 from app.features.changes.records import StepRecord
-from app.features.changes.usual import is_new_text, is_unusual, usual_range
+from app.features.changes.usual import is_new_text, usual_range
 from app.features.changes.wording import quoted
 from app.features.files.tables import content_of
 from app.features.files.transfers import fetch_content

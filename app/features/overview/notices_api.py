@@ -92,7 +92,7 @@ def _entries(services: Services, namespace: str | None) -> Iterator[_Entry]:
             yield "review", job.id, job.id, f"Version {job.version} needs approval", job.updated_at
     longest = sorted(view.findings(), key=lambda finding: finding.first_us - finding.last_us)
     for finding in sorted(longest, key=lambda finding: HARMS.index(harm(finding))):
-        if finding.state is FindingState.OPEN:
+        if finding.state is FindingState.OPEN and not finding.is_single_slow_run:
             yield "anomaly", finding.id, finding.job_id, finding.evidence, finding.first_us
     for row in rank(services, namespace, wait=False).recommendations:
         yield "recommendation", row["part"], row["job_id"], row["title"], None

@@ -24,7 +24,9 @@ _PERIOD_TESTS: Final = {
         ("attempts", "attempt_reports", "steps", "run_metrics", "run_files", "run_contexts"),
         f"execution_id IN (SELECT id FROM executions WHERE {_ENDED})",  # noqa: S608  # a constant
     ),
-    **dict.fromkeys(("anomalies", "findings"), "last_at >= {since} AND first_at < {until}"),
+    **dict.fromkeys(
+        ("anomalies", "findings", "measure_changes"), "last_at >= {since} AND first_at < {until}"
+    ),
     "incidents": "happened_at >= {since} AND happened_at < {until}",
     "costs": "timezone({zone}, (day + 1)::TIMESTAMP) > {since} "
     "AND timezone({zone}, day::TIMESTAMP) < {until}",

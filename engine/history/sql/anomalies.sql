@@ -9,7 +9,7 @@ SELECT
         ELSE 'outlier' END AS type,
     CASE WHEN signal IN ('failures', 'table') OR (signal = 'metric' AND value = 0) THEN 'high'
         WHEN signal <> 'cadence' AND coalesce(metric, '') IN ('', 'cpu_ms', 'peak_memory_bytes')
-            AND detector NOT IN ('lasting_change', 'level_shift') AND runs <= 2 AND value > high THEN 'low'
+            AND detector NOT IN ('lasting_change', 'level_shift') AND runs <= 2 AND value > high AND score < 10 THEN 'low'
         ELSE 'medium' END AS harm,
     namespace || '/' || job_name AS job
 FROM findings

@@ -170,6 +170,23 @@ ANOMALIES: Final = Table(
     ),
 )
 
+MEASURE_CHANGES: Final = Table(
+    "measure_changes",
+    "One row per anomaly that shows a change in a job's durations, metrics or failures",
+    (
+        *_columns_of(ANOMALIES, "id"),
+        *_JOB,
+        *_columns_of(ANOMALIES, "type"),
+        Column("metric", "VARCHAR", "The metric that changed; empty for durations and failures"),
+        Column(
+            "change", "VARCHAR", "Rose, Fell, Dropped to zero, Stopped moving or No longer reported"
+        ),
+        *_columns_of(ANOMALIES, "harm", "score", "state", "first_at", "last_at"),
+        Column("detected_at", TIMESTAMPTZ, "When the anomaly was first recorded"),
+        *_columns_of(ANOMALIES, "evidence"),
+    ),
+)
+
 
 def _named(rows: str) -> str:
     """Return rows with the present names of their jobs."""
@@ -195,6 +212,11 @@ VIEWS: Final = {
         _view(METRIC_VALUES, _named(_METRICS), RUN_METRICS, JOB_VERSIONS),
         _view(WORK, f"({sql('published_work')})", EXECUTIONS, RUN_CONTEXTS, WORKFLOW_RECORDS),
         _view(ANOMALIES, f"({sql('anomalies')})", FINDINGS),
+        _view(
+            MEASURE_CHANGES,
+            f"({sql('measure_changes').replace('{source}', sql('anomalies'))})",
+            FINDINGS,
+        ),
         View(STEPS, (ATTEMPTS,), sql(STEPS.name)),
     )
 }

@@ -196,9 +196,9 @@ def parse_job(
 
         spec = with_declared_inputs(reader, spec)
     if (metrics := reader.take("metrics")) not in (None, {}):
-        from engine.model.jobs.metrics import read_metrics  # few jobs have any
+        from engine.model.jobs.metrics import with_metrics  # few jobs have any
 
-        spec = structs.replace(spec, metrics=read_metrics(metrics, spec, reader))
+        spec = with_metrics(spec, metrics, reader)
     if spec.success_condition:
         from engine.model.jobs.success_condition import check_condition  # few jobs have one
 
@@ -251,9 +251,9 @@ def _check_defaulted(reader: Reader) -> None:
 
 
 def _metrics_document(spec: JobSpec) -> dict[str, Any]:
-    return {
-        metric.name: metric.expression or {"pattern": metric.pattern} for metric in spec.metrics
-    }
+    from engine.model.jobs.metrics import metrics_document  # few jobs have any
+
+    return metrics_document(spec)
 
 
 def _with_steps(
@@ -522,7 +522,7 @@ def job_document(
         **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
         **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
         **({"success_condition": spec.success_condition} if spec.success_condition else {}),
-        **({"metrics": _metrics_document(spec)} if spec.metrics else {}),
+        **({"metrics": _metrics_document(spec)} if spec.metrics or spec.goals else {}),
         **({"as_cron": True} if spec.as_cron else {}),
         **({"mail_output": spec.mail_output} if spec.mail_output else {}),
         **({"schedule_seed": spec.schedule_seed} if spec.schedule_seed else {}),

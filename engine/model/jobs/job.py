@@ -230,6 +230,27 @@ class MetricSource(Value, frozen=True, kw_only=True):
     pattern: str = ""
 
 
+class Better(StrEnum):
+    """The direction in which a change of a metric is good news."""
+
+    HIGHER = "higher"
+    LOWER = "lower"
+    NEITHER = "neither"
+
+
+class MetricGoal(Value, frozen=True, kw_only=True):
+    """The values of a metric that a job's owner calls good."""
+
+    name: str
+    at_least: float | None = None
+    at_most: float | None = None
+    better: Better | None = None
+
+    @property
+    def has_bound(self) -> bool:
+        return self.at_least is not None or self.at_most is not None
+
+
 class JobSpec(Value, frozen=True, kw_only=True):
     """A validated job definition, shared by the REST API, YAML files, CLI and console.
 
@@ -256,6 +277,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         pause_after_failures: how many consecutive failed runs pause the job; 0 means never.
         success_condition: a CEL expression that a response must meet, if any.
         metrics: the metrics to take from each response, ordered by name.
+        goals: the bounds and directions in the document's field `metrics`, ordered by name.
         as_cron: whether the command belongs to its machine; see `engine.state.machines`.
         mail_output: the recipients of what a run prints, or True for the job's alert channels.
         repeatable: whether an `at_most_once` job needs no `force` for the repair of a timeout, or
@@ -312,6 +334,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     pause_after_failures: int = 0
     success_condition: str = ""
     metrics: tuple[MetricSource, ...] = ()
+    goals: tuple[MetricGoal, ...] = ()
     as_cron: bool = False
     mail_output: str | bool = False
     schedule_seed: str = ""

@@ -132,7 +132,7 @@ def test_failing_hour_is_an_anomaly_until_it_recovers() -> None:
         anomaly for anomaly in watch("job_1", runs, 0) if anomaly.detector == "failing_hour"
     )
     assert opened.state is FindingState.OPEN
-    assert opened.evidence.startswith("03:00 to 04:00: 20 of 20 runs failed since ")
+    assert opened.evidence.startswith("03:00 to 04:00 UTC: 20 of 20 runs failed since ")
     cured = runs.failed.copy()
     cured[at_three & (runs.at_us >= runs.at_us[24 * 50])] = False
     (over,) = (

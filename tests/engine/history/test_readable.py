@@ -23,6 +23,7 @@ QUERIES = {
 }
 NOT_QUERIES = {
     *("take_back_skips", "no_executions", "no_injections", "no_run_metrics", "steps", "anomalies"),
+    "measure_changes",
     *("work", "released_repeats"),
 }
 """An update by the history's writer, five views of the exported files, and two fragments."""

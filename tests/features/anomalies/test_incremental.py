@@ -177,6 +177,6 @@ def test_a_cached_job_gets_an_anomaly_when_its_metric_drops_to_zero(tmp_path: Pa
 
     assert report(range(31), 1200.0) == []
     [anomaly] = report(range(31, 32), 0.0)
-    assert anomaly.evidence == "rows: 0, usual is 685 to 3,602"
+    assert anomaly.evidence == "rows: 0, usual is 1,200"
     history.record([anomaly])
     assert SegmentReader(tmp_path).findings() == [anomaly]

@@ -1,13 +1,17 @@
-"""The weekly report lists the changes that chance does not explain, as the detectors do."""
+"""The weekly report lists the changes that anomaly detection has found, and new failures."""
+
+from dataclasses import asdict, replace
 
 import numpy as np
 import pandas as pd
 import pytest
 
+from analytics.anomaly_detection import watch
 from analytics.models.detectors.failure_spike import STREAK_CHANCE_MAX
-from analytics.models.scale import DURATIONS
+from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_more
 from app.features.sql.saved_queries import built_in_query
+from engine.core.clock import DAY_US
 from tests.kit.chart_history import ChartHistory
 
 PREVIOUS, SINCE, UNTIL = pd.date_range("2027-03-01", periods=3, freq="7D")
@@ -37,26 +41,65 @@ def query():
     return run
 
 
+NO_FINDINGS = pd.DataFrame({"id": pd.Series(dtype=str)})
+
+
 @pytest.fixture
 def changes(query):
     return lambda *weeks: dict(
-        row[:2] for row in query("changes-by-job", executions=pd.concat(weeks))
+        row[:2]
+        for row in query("changes-by-job", executions=pd.concat(weeks), findings=NO_FINDINGS)
     )
 
 
 @pytest.fixture
-def changed_metrics(query):
-    """Return the changes of daily jobs, given the 14 values that each has reported."""
+def detected_changes(query):
+    """Return the report's changes for daily jobs, given the measures of each up to its end."""
 
-    def of(values):
-        runs = pd.concat(week(job, start, 7) for job in values for start in (PREVIOUS, SINCE))
-        runs["id"] = [*map(str, range(len(runs)))]
-        reported = {"execution_id": runs.id, "d": runs.d, "name": "rows"}
-        metrics = pd.DataFrame(reported | {"value": np.concatenate([*values.values()])})
-        rows = query("changed-metrics", executions=runs, run_metrics=metrics)
-        return {job: change for job, _, change, *_ in rows}
+    def of(jobs):
+        runs, values, findings = [], [], [NO_FINDINGS]
+        for job, measures in jobs.items():
+            days = pd.date_range(end=UNTIL, periods=len(measures["rows"]) + 1)[:-1]
+            ids = [f"{job} {day}" for day in days]
+            own = pd.concat(week(job, start, 7) for start in (PREVIOUS, SINCE))
+            durations = measures.pop("duration", np.full(len(days), 60_000.0))
+            runs.append(own.assign(id=ids[-14:], duration_ms=durations[-14:]))
+            at_us = days.as_unit("us").asi8
+            metrics = []
+            for name, numbers in measures.items():
+                reported = pd.DataFrame({"execution_id": ids, "d": days.date, "value": numbers})
+                values.append(reported.dropna().assign(name=name))
+                series = replace(Runs.of_values(at_us, np.array(numbers, float)), metric=name)
+                metrics.append((series.only(series.succeeded),) * 2)
+            own = Runs.of_values(at_us, durations)
+            found = watch(
+                job, own, at_us[-1], metrics=metrics, replayed_since_us=at_us[-7] - DAY_US
+            )
+            findings += map(finding_row, found)
+        tables = {"executions": runs, "run_metrics": values, "findings": findings}
+        tables = {name: pd.concat(frames) for name, frames in tables.items()}
+        claims = {job: change for job, change, *_ in query("changes-by-job", **tables)}
+        return claims | {job: change for job, _, change, *_ in query("changed-metrics", **tables)}
 
     return of
+
+
+def finding_row(finding):
+    names = [
+        "id",
+        "job_id",
+        "detector",
+        "signal",
+        "metric",
+        "runs",
+        "score",
+        "value",
+        "low",
+        "high",
+    ]
+    first, last = pd.to_datetime([finding.first_us, finding.last_us], unit="us")
+    times = {"first_at": first, "last_at": last, "recorded_at": first}
+    return pd.DataFrame([asdict(finding)])[names].assign(**times)
 
 
 def test_each_change_is_named(changes):
@@ -64,18 +107,14 @@ def test_each_change_is_named(changes):
         "Started failing": [(168, 0), (168, 12)],
         "Fails more often": [(168, 4), (168, 30)],
         "Stopped running": [(7, 0)],
-        "Slower": [(7, 0), (7, 0, 60_000 * DURATIONS.level_rise)],
         "Failed 3 times": [(7, 0), (7, 3)],
         "Failed once": [(7, 0), (7, 1)],
         "Stopped failing": [(7, 7), (7, 0)],
-        "Faster": [(7, 0), (7, 0, 60_000 / DURATIONS.level_fall)],
     }
     unchanged = {
         "hourly": [(168, 0), (168, 2)],
         "recovered": [(7, 1), (7, 0)],
         "monthly": [(1, 0)],
-        "jitter": [(168, 0, 100), (168, 0, 300)],
-        "slightly slower": [(168, 0), (168, 0, 59_000 * DURATIONS.level_rise)],
         "backfilled": [(7, 0), (7, 0)],
     }
     weeks = [
@@ -116,21 +155,36 @@ def test_steady_jobs_hardly_ever_change(changes, size):
     assert len(claims) <= jobs / 200
 
 
-def test_each_change_of_a_metric_is_named(changed_metrics):
-    usual, few = np.array([100, 120, 90, 110, 105, 95, 115]), [3, 1, 5, 2, 4, 3, 2]
+def test_each_change_of_a_measure_is_named(detected_changes):
+    usual = np.round(np.random.default_rng(1).normal(1000, 20, 63))
+    is_new = np.arange(63) >= 57
     changed = {
-        "Rose": [*usual, *2 * usual],
-        "Fell": [*usual, *usual / 2],
-        "Dropped to zero": [*[1] * 13, 0],
+        "Rose": {"rows": usual * np.where(is_new, 2, 1)},
+        "Fell": {"rows": usual, "auc": usual * np.where(is_new, 0.00066, 0.00091)},
+        "Dropped to zero": {"rows": [*usual[:-1], 0]},
+        "Stopped moving": {"rows": np.where(is_new, 1001, usual)},
+        "No longer reported": {"rows": np.where(is_new, np.nan, usual)},
+        "Slower": {"rows": usual, "duration": usual * np.where(is_new, 90, 60)},
+        "Faster": {"rows": usual, "duration": usual * np.where(is_new, 20, 60)},
     }
-    by_chance = {"zero": [*few, *few[:-1], 0], "more": [*few, 3, 5, 2, 6, 5, 1, 7]}
-    assert changed_metrics(changed | by_chance) == {name: name for name in changed}
+    slow_once = {"rows": usual, "duration": np.append(60 * usual[:-1], 300_000)}
+    assert detected_changes(changed | {"slow once": slow_once}) == {name: name for name in changed}
 
 
-def test_small_counts_hardly_ever_change(changed_metrics, size):
-    rng, jobs = np.random.default_rng(0), size(quick=20, full=600)
-    values = {str(job): rng.poisson(rng.choice([0.5, 3, 8]), 14) for job in range(jobs)}
-    assert len(changed_metrics(values)) <= jobs / 100
+@pytest.mark.slow
+def test_at_most_two_of_100_steady_jobs_change(detected_changes):
+    rng, jobs = np.random.default_rng(0), {}
+    for job in range(100):
+        days = rng.choice([21, 63, 182])
+        weekends = np.where(np.arange(days) % 7 < 5, 1, rng.choice([1, 0.4]))
+        spreads = rng.choice([0.02, 0.1, 0.3], 2)
+        jobs[str(job)] = {
+            "duration": rng.lognormal(11, spreads[0], days),
+            "rows": np.round(weekends * rng.lognormal(9, spreads[1], days)),
+            "rejected": rng.poisson(rng.choice([0, 0.5, 3, 8]), days),
+            "auc": rng.normal(0.85, 0.01, days),
+        }
+    assert len(detected_changes(jobs)) <= 2
 
 
 @pytest.mark.parametrize(("fired", "is_listed"), [(PREVIOUS, True), (UNTIL, False)])

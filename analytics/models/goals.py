@@ -1,0 +1,68 @@
+"""Decides which values of a measure are good, from the job's document or the measure's name."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from msgspec import structs
+
+from analytics.models.runs import Runs
+from engine.model.jobs.job import Better, MetricGoal
+
+DURATION: Final = "duration_ms"
+"""The name under which an owner sets a goal for the duration."""
+_LOWER_IS_BETTER: Final = frozenset(
+    [
+        "error",
+        "errors",
+        "failed",
+        "failures",
+        "rejected",
+        "rejects",
+        "invalid",
+        "dropped",
+        "duplicates",
+        "missing",
+        "null",
+        "nulls",
+        "loss",
+        "mae",
+        "mape",
+        "mse",
+        "rmse",
+        "latency",
+        "lag",
+    ]
+)
+_HIGHER_IS_BETTER: Final = frozenset(["accuracy", "acc", "auc", "f1", "precision", "r2", "recall"])
+
+
+def goal_of(runs: Runs) -> MetricGoal:
+    """Return the goal of a series. Unless its owner has set a direction, its name gives one."""
+    name = runs.metric or DURATION
+    goal = next((goal for goal in runs.goals if goal.name == name), MetricGoal(name=name))
+    return goal if goal.better else structs.replace(goal, better=usual_direction(name))
+
+
+def usual_direction(name: str) -> Better:
+    """Return the direction that is better for a metric with a well-known word in its name.
+
+    >>> [usual_direction(name).value for name in ("val/AUC", "rowsRejected", "rows", "non_null")]
+    ['higher', 'lower', 'neither', 'neither']
+    """
+    words = set(re.findall(r"[a-z\d]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower()))
+    is_lower, is_higher = bool(words & _LOWER_IS_BETTER), bool(words & _HIGHER_IS_BETTER)
+    if is_lower == is_higher or words & {"no", "non", "not", "without"}:
+        return Better.NEITHER
+    return Better.LOWER if is_lower else Better.HIGHER
+
+
+def watches_falls(goal: MetricGoal) -> bool:
+    """Return whether an unusual fall is an anomaly. A bound replaces that test on its own side."""
+    return goal.better is not Better.LOWER and goal.at_least is None
+
+
+def watches_rises(goal: MetricGoal) -> bool:
+    """Return whether an unusual rise is an anomaly."""
+    return goal.better is not Better.HIGHER and goal.at_most is None

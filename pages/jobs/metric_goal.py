@@ -1,0 +1,73 @@
+"""Shows and edits what a job's owner calls good for one of its metrics."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, cast
+
+import streamlit as st
+
+from analytics.charts.units import format_metric, metric_title, metric_unit
+from app.console.session import Console
+from app.console.widgets.format import plain
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+DURATION: Final = "duration_ms"
+DIRECTIONS: Final = {"higher": "Higher", "lower": "Lower", "neither": "Neither"}
+BOUNDS: Final = {"at_least": "At least", "at_most": "At most"}
+
+
+def stored_entry(job: types.Job, metric: str) -> dict[str, Any]:
+    """Return a metric's entry in a job's field `metrics`. The metric "" is the duration."""
+    entry = job.get("metrics", {}).get(metric or DURATION, {})
+    return {"expression": entry} if isinstance(entry, str) else dict(entry)
+
+
+def bounds_words(job: types.Job, metric: str) -> str:
+    """Describe a metric's bounds, or return "" if it has none."""
+    entry, unit = stored_entry(job, metric), metric_unit(metric)
+    bounds = (
+        f"{label.lower()} {format_metric(entry[key], unit)}"
+        for key, label in BOUNDS.items()
+        if key in entry
+    )
+    return " and ".join(bounds)
+
+
+def goal_button(console: Console, job: types.Job, metric: str, label: str) -> None:
+    """Offer a form for a metric's direction and bounds, if the user may edit the job."""
+    if not console.may("job:update", job["namespace"]):
+        return
+    name, entry = metric or DURATION, stored_entry(job, metric)
+    key = f"goal_{job['id']}_{name}_{job['version']}"
+    with (
+        st.popover(label, icon=":material/flag:", type="tertiary", key=key),
+        st.form(f"form_{key}", border=False),
+    ):
+        st.markdown(f"What is good for **{plain(metric_title(metric))}**?")
+        better = st.segmented_control(
+            "Better",
+            [*DIRECTIONS],
+            default=entry.get("better"),
+            format_func=lambda direction: DIRECTIONS[direction],
+            help="A change in the better direction is no anomaly.",
+        )
+        unit = "" if metric_unit(metric) == "number" else f" ({metric_unit(metric)})"
+        bounds = {
+            bound: st.number_input(f"{words}{unit}", value=entry.get(bound), step=1.0, format="%g")
+            for bound, words in BOUNDS.items()
+        }
+        st.caption("A value beyond a bound is an anomaly, and one within it is not.")
+        if not st.form_submit_button("Save", type="primary"):
+            return
+    changed = entry | bounds | {"better": better}
+    is_empty = all(value is None for value in changed.values())
+    patch = cast("types.JobDocumentPatch", {"metrics": {name: None if is_empty else changed}})
+    console.submit(
+        f"{key}_{changed}",
+        lambda request: console.client.jobs.patch(
+            job["id"], patch, if_match=job["version"], idempotency_key=request
+        ),
+        "Saved. It applies after the job's next run.",
+    )
