@@ -59,6 +59,7 @@ class Calendar:
         spans: the spans closed by the events, as resolved.
         through_year: the last year for which they are resolved; 0 until they are.
         namespace: the namespace that manages and uses it. Unset if all of them share it.
+        is_demo: set if the demo created it, and removes it.
     """
 
     name: str
@@ -76,6 +77,7 @@ class Calendar:
     updated_at: Instant = 0
     updated_by: str = ""
     namespace: str | UnsetType = UNSET
+    is_demo: bool | UnsetType = UNSET
 
     @property
     def first_year(self) -> int:

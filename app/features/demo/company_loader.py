@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, Final
 
+from msgspec import UNSET
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
@@ -18,7 +20,7 @@ from app.features.calendars.writes import CalendarWrites
 from app.features.demo.company import TEMPLATE_NAMESPACE, Company, read_company
 from app.features.demo.company_activity import BACKUP, CompanyActivity
 from app.features.demo.history import import_history, with_load_reports
-from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
+from app.features.demo.ownership import demo_job, is_demo_calendar, is_demo_template
 from app.features.demo.sales_loader import SalesLoader
 from app.features.demo.schemas import DemoHistory, DemoLoaded
 from app.features.templates.writes import TemplateWrites
@@ -152,7 +154,7 @@ class CompanyLoader:
             if (job := view.job(name)) and not is_demo_job(job):
                 yield f"job {name}"
         for name in (calendar.name for calendar in company.calendars):
-            if (calendar := view.calendar(name)) and not has_demo_note(calendar):
+            if (calendar := view.calendar(name)) and not is_demo_calendar(calendar):
                 yield f"calendar {name}"
         if not all(map(is_demo_template, self._published_versions(company))):
             yield f"template {company.templates[0][0].ref}"
@@ -167,17 +169,23 @@ class CompanyLoader:
 
     async def _save_calendars_and_template(self, company: Company) -> None:
         year = to_datetime(self._services.clock.now_us()).year
+        is_marked = self._view.rules().marks_demo_calendars_and_templates
         for calendar in company.calendars:
             if self._view.calendar(calendar.name) is None:
                 years = year - YEARS_BEHIND, year + YEARS_AHEAD
+                resolved = await run_in_threadpool(resolve, calendar, *years)
                 await self._gate.writer(CalendarWrites).save(
-                    await run_in_threadpool(resolve, calendar, *years),
+                    replace(resolved, is_demo=is_marked or UNSET),
                     if_version=0,
                     **self._write(f"calendar/{calendar.name}"),
                 )
         for template, text in company.templates[len(self._published_versions(company)) :]:
             await self._gate.writer(TemplateWrites).publish(
-                template, text, namespace=TEMPLATE_NAMESPACE, **self._write(template.version)
+                template,
+                text,
+                namespace=TEMPLATE_NAMESPACE,
+                is_demo=is_marked,
+                **self._write(template.version),
             )
 
     def _published_versions(self, company: Company) -> list[PublishedTemplate]:

@@ -14,15 +14,22 @@ if TYPE_CHECKING:
     from engine.model.templates.template import PublishedTemplate
 
 NOTE: Final = "Part of the synthetic demo company."
-"""The end of the description of a demo calendar, query or template, which have no internal data."""
+"""The end of the demo's descriptions."""
+_FORMER_MARK: Final = "Part of the synthetic demo company."
+"""The only mark of what the demo has created below log level 7."""
 
 
-def has_demo_note(described: Calendar | SavedQuery) -> bool:
-    return described.description.endswith(NOTE)
+def is_demo_calendar(calendar: Calendar) -> bool:
+    return bool(calendar.is_demo) or calendar.description.endswith(_FORMER_MARK)
 
 
 def is_demo_template(template: PublishedTemplate) -> bool:
-    return NOTE in template.text
+    return bool(template.is_demo) or _FORMER_MARK in template.text
+
+
+def is_demo_query(query: SavedQuery) -> bool:
+    """Return whether an earlier release's demo has saved a query. Now they are resources."""
+    return query.description.endswith(_FORMER_MARK)
 
 
 def demo_job(services: Services, name: str) -> Job:

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from app.features.calendars.writes import CalendarWrites
 from app.features.demo.history import import_label
-from app.features.demo.ownership import has_demo_note, is_demo_template
+from app.features.demo.ownership import is_demo_calendar, is_demo_query, is_demo_template
 from app.features.demo.schemas import DemoCleared
 from app.features.history.writes import carry_out
 from app.features.notifications.writes import IncidentWrites
@@ -123,13 +123,13 @@ def _deletions(services: Services) -> Iterator[Deletion]:
             partial(gate.resources.delete, resource),
             precedes_jobs=resource.kind == "trigger",
         )
-    for calendar in filter(has_demo_note, view.calendars()):
+    for calendar in filter(is_demo_calendar, view.calendars()):
         yield Deletion(
             f"calendar {calendar.name}",
             DeleteCalendar(name=calendar.name),
             partial(gate.writer(CalendarWrites).delete, calendar.name),
         )
-    for query in filter(has_demo_note, view.saved_queries()):  # loaded by an earlier release
+    for query in filter(is_demo_query, view.saved_queries()):
         yield Deletion(
             f"query {query.name}",
             DeleteQuery(name=query.name),

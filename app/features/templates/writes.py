@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from msgspec import UNSET
+
 from app.writes.gate import Gate
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.templates.template import Template, template_id
@@ -20,7 +22,14 @@ class TemplateWrites:
         self._proposer = gate.proposer
 
     async def publish(
-        self, template: Template, text: str, *, namespace: str, actor: str, request_id: str
+        self,
+        template: Template,
+        text: str,
+        *,
+        namespace: str,
+        actor: str,
+        request_id: str,
+        is_demo: bool = False,
     ) -> None:
         """Publish a validated template in a namespace. `text` is the YAML that was validated.
 
@@ -34,7 +43,9 @@ class TemplateWrites:
                 [Problem("namespace", f"{namespace!r} is not a valid name", hint)]
             )
         identity = template_id(namespace, template.category, template.name)
-        command = PublishTemplate(id=identity, version=template.version, text=text)
+        command = PublishTemplate(
+            id=identity, version=template.version, text=text, is_demo=is_demo or UNSET
+        )
         await self._proposer.propose(command, actor, request_id)
 
     async def withdraw(

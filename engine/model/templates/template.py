@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import Instant
 from engine.model.credentials.references import REFERENCE
 from engine.model.jobs.job import Document
@@ -100,6 +102,8 @@ class PublishedTemplate:
     text: str
     published_at: Instant
     published_by: str
+    is_demo: bool | UnsetType = UNSET
+    """Set if the demo published it, and withdraws it."""
 
 
 def template_id(namespace: str, category: str, name: str) -> str:

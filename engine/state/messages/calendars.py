@@ -37,6 +37,8 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the command's fields need."""
+        if self.calendar.is_demo:
+            return 7, "a calendar of the demo"
         if self.calendar.namespace:
             return 6, "a calendar that belongs to a namespace"
         return (6, "handovers to a calendar") if self.handovers else super().required_level()

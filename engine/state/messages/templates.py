@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from msgspec import UNSET, UnsetType
+
 from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
 from engine.model.templates.template import PublishedTemplate
@@ -22,6 +24,11 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     id: str
     version: str
     text: str
+    is_demo: bool | UnsetType = UNSET
+
+    def required_level(self) -> tuple[int, str]:
+        """Return the log format level that the command's fields need."""
+        return (7, "a template of the demo") if self.is_demo else super().required_level()
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `template:create` in the template's namespace."""

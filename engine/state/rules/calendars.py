@@ -44,6 +44,8 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
     """
     calendar = command.calendar
     stored = state.calendars.get(calendar.name)
+    if stored and stored.is_demo:
+        calendar = replace(calendar, is_demo=True)
     version = stored.version if stored else 0
     if command.if_version is not None and command.if_version != version:
         message = f"calendar {calendar.name} is at version {version}, not {command.if_version}"

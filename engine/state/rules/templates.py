@@ -48,6 +48,7 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
             text=command.text,
             published_at=context.at,
             published_by=context.actor,
+            is_demo=command.is_demo,
         )
     )
     return Accepted(value=command.version)

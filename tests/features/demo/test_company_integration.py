@@ -206,6 +206,8 @@ def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pag
     mine = {"name": "mine", "schedule": "@yearly", "webhook": {"url": f"{node.url}/echo"}}
     node.request("POST", "/api/v1/jobs", json=mine | {"calendar": "demo-bank-holidays"})
     node.request("POST", "/api/v1/bins", json={"name": "mine", "namespace": "demo-shop"})
+    reworded = {"name": "demo-bank-holidays", "country": "DE", "description": "Closed banks"}
+    node.request("PUT", "/api/v1/calendars/demo-bank-holidays", json=reworded)
     dialog = console.open_part("overview.demo_banner", "confirm_removal")
     press(dialog, "Remove")
     assert [job["name"] for job in get(node, "jobs")["jobs"]] == ["mine"]
