@@ -107,7 +107,7 @@ class Comparison:
     def differences(self, properties: Sequence[Property], size_min: float) -> list[Difference]:
         """Return the best statement about each property that stands out, the best first."""
         candidates = [
-            (each, *largest) for each in properties if (largest := self._largest(each)) is not None
+            (each, *best) for each in properties if (best := self._largest(each)) is not None
         ]
         members = Counter(each.family for each, _, _ in candidates)
         found = []

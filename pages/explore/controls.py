@@ -120,7 +120,8 @@ def _reported_names(
 ) -> Mapping[str, Any]:
     """Return the lists `metrics`, `outputs` and `inputs` of the chosen jobs."""
     try:
-        return ChartSpec(RunView.model_construct(**fields), period).request(console, "metrics")
+        spec = ChartSpec(RunView.model_construct(**fields), period)
+        return {**spec.request(console, "metrics")}
     except ApiError:  # the chart shows the error
         return {}
 

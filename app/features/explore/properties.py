@@ -120,7 +120,8 @@ def _packages(runs: Sequence[SampledRun], read: PackageReader) -> list[Mapping[s
     changed = set[str]()
     for own in codes_of_job.values():
         if locks := [set(packages[code].items()) for code in own if code in packages]:
-            changed.update(name for name, _ in set.union(*locks) - set.intersection(*locks))
+            first, *later = locks
+            changed.update(name for lock in later for name, _ in first ^ lock)
     versions = {
         code: {name: locked.get(name, "absent") for name in sorted(changed)}
         for code, locked in packages.items()
