@@ -45,7 +45,7 @@ def _failure_chart(claim: Claim) -> Chart:
         (affected.failed / affected.runs, None),
         (None, rest.failed / rest.runs),
     ]
-    x_title = ""
+    x_title = "Failure rate"
     if claim.cause is Cause.HOUR:
         ((history, compared, is_affected),) = claim.evidence.selections
         hours, failed = history.times_s // 3_600, history.runs.failed
@@ -55,7 +55,7 @@ def _failure_chart(claim: Claim) -> Chart:
             tuple(_share(failed[compared & group & (hours == hour)]) for hour in seen)
             for group in (is_affected, ~is_affected)
         ]
-        x_title = f"Hour of the day, {history.runs.timezone}"
+        x_title = f"Failure rate by hour of the day, {history.runs.timezone}"
     return Chart(
         title="Failure rate",
         shape="bars",

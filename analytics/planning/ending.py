@@ -7,7 +7,7 @@ that the others share. The end is therefore limited first, and the peak is lower
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -34,17 +34,30 @@ def with_earliest_end(night: Night, model: NightModel) -> Problem:
         return search.ending_by(high)
     # The room for slow runs can rule out the simplest plan, which must then not be the better one.
     simplest_end, peaks = search.simplest_end(), search.peaks_by(high)
-    if high < simplest_end and not _is_similar(peaks, search.peaks_of(search.simplest)):
+    if high < simplest_end and _is_higher(peaks, search.peaks_of(search.simplest)):
         high, peaks = simplest_end, search.peaks_by(simplest_end)
     if peaks is None:  # the turns at a semaphore need more time
         return model.problem
     for _ in range(steps):
         middle = (low + high) / 2
-        if _is_similar(search.peaks_by(middle), peaks):
+        if (earlier := search.peaks_by(middle)) and earlier.is_similar_to(peaks):
             high = middle
         else:
             low = middle
     return search.ending_by(high)
+
+
+class _Peaks(NamedTuple):
+    """Each machine's usual peak in the replay, and the expected peak of only the moved jobs.
+
+    A higher peak at another time of day must not hide that the moved jobs crowd together.
+    """
+
+    replayed: Floats
+    moved: Floats
+
+    def is_similar_to(self, lowest: _Peaks) -> bool:
+        return bool((np.array(self) <= SIMILAR_PEAK * np.array(lowest) + TOLERANCE).all())
 
 
 class _EndSearch:
@@ -88,27 +101,28 @@ class _EndSearch:
             last[index] = max(last[index], int(ends.searchsorted(end + TOLERANCE)) - 1)
         return replace(self._model.problem, last_options=last)
 
-    def peaks_by(self, end: float) -> Floats | None:
+    def peaks_by(self, end: float) -> _Peaks | None:
         return self.peaks_of(place(self.ending_by(end)))
 
-    def peaks_of(self, plan: list[int]) -> Floats | None:
+    def peaks_of(self, plan: list[int]) -> _Peaks | None:
         """Return the peaks by which plans are compared, or None if the plan exceeds a limit."""
         problem = self._model.problem
         if problem.exceeded(plan):
             return None
         replayed = replay(self._night, self._model.delays(plan)).peaks
-        # A higher peak at another time of day must not hide that the moved jobs crowd together.
         moved = Problem([]).loads()
         for task, option in zip(problem.tasks, plan, strict=True):
             if option != task.costs.argmin():
                 task.add_to(moved, option)
-        return np.array([[usual_peak(own), moved[name].max()] for name, own in replayed.items()])
+        return _Peaks(
+            replayed=np.array([*map(usual_peak, replayed.values())]),
+            moved=np.array([moved[machine].max() for machine in replayed]),
+        )
 
 
-def _is_similar(peaks: Floats | None, lowest: Floats | None) -> bool:
-    if peaks is None or lowest is None:
-        return peaks is not None
-    return bool((peaks <= SIMILAR_PEAK * lowest + TOLERANCE).all())
+def _is_higher(peaks: _Peaks | None, other: _Peaks | None) -> bool:
+    """Return whether a plan exceeds a limit, or has a higher peak than another that does not."""
+    return peaks is None or bool(other and (peaks.replayed > other.replayed + TOLERANCE).any())
 
 
 def _slow_length(lengths: Floats) -> float:

@@ -20,16 +20,17 @@ def evidence_chart(row: types.RankedRecommendation) -> Chart | None:
 
 
 def _attempts_chart(change: types.RecommendedRetries) -> Chart:
-    """Chart the share of the runs that each retry recovers."""
-    retries = [row for row in change["attempts"] if row["tried"]]
+    """Chart the results of each retry. First attempts say nothing about what retries recover."""
+    retries = change["attempts"]
     return Chart(
-        title="Success rate of each retry",
+        title="Results of retries",
         shape="bars",
-        unit="share",
-        labels=tuple(
-            f"Attempt {row['attempt']}: {row['cured']:,} of {row['tried']:,}" for row in retries
-        ),
-        series={"succeeded": tuple(row["cured"] / row["tried"] for row in retries)},
-        tones=("good",),
-        note="Only runs whose earlier attempts failed are counted.",
+        unit="count",
+        labels=tuple(f"Attempt {row['attempt']}" for row in retries),
+        series={
+            "succeeded": tuple(row["cured"] for row in retries),
+            "failed": tuple(row["tried"] - row["cured"] for row in retries),
+        },
+        tones=("good", "bad"),
+        x_title="Retries of runs whose first attempt failed",
     )

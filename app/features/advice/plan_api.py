@@ -212,7 +212,8 @@ def _plan_document(
         }
 
     sees_all = services.access.where_unconditional("execution:read") == EVERYWHERE
-    sentences = _explain(night, plan), _unused_hours(week, body), "" if sees_all else _PARTIAL_VIEW
+    sentences = [_explain(night, plan), _missed_finish(plan, body), _unused_hours(week, body)]
+    sentences += [] if sees_all else [_PARTIAL_VIEW]
     unmoved = {
         "Not moved, because they queue for a semaphore at any allowed time": plan.queued,
         "Not moved into these hours, because they would pass another job": plan.out_of_order,
@@ -249,6 +250,16 @@ def _explain(night: Night, plan: NightPlan) -> str:
         return ""
     order = " in the present order of the jobs" * plan.is_held_by_order
     return f"Other start times would gain too little{order}."
+
+
+def _missed_finish(plan: NightPlan, body: NightRequest) -> str:
+    """Warn if a plan does not meet `finish_by` in all replayed nights."""
+    share = plan.after.deadlines.get(body.finish_by, 1)
+    if share == 1 or plan.conflicts:
+        return ""
+    fixed = [*plan.out_of_order, *plan.queued]
+    cause = f"jobs that cannot move, such as {fixed[0]}" if fixed else "slow runs"
+    return f"{1 - share:.0%} of recent nights would end after {body.finish_by}, because of {cause}."
 
 
 def _unused_hours(week: PlannedWeek, body: NightRequest) -> str:

@@ -469,7 +469,9 @@ class PlannedWeek:
         if times and not reason:
             self._note_limits(job, times[0] // 60, candidates, delays)
         if not any(delays):
-            reason = reason or "no other time is allowed"
+            are_hours_too_short = times and times[1:] and self._request.hours and not candidates
+            other = "their runs of a day do not all fit into these hours"
+            reason = reason or (other if are_hours_too_short else "no other time is allowed")
             self.notes[f"Not moved, because {reason}"].append(name_of(job))
         return delays if any(delays) else []
 
@@ -494,9 +496,11 @@ class PlannedWeek:
         delays: Sequence[int] = range(job.spec.window_us // self.slot_us + 1)
         if self._request.hours:
             span, minutes = span_of(self._request.hours), [time // 60 for time in times_s]
+            # A run must not get into another night, and only a single one can cross midnight.
             delays = [
                 delay
-                for delay in range(-DAY // 2, DAY // 2)  # a run must not get into another night
+                for delay in range(-DAY // 2, DAY // 2)
+                if len(minutes) == 1 or -minutes[0] <= delay < DAY - minutes[-1]
                 if all(is_within((at + delay) % DAY, span) for at in minutes)
             ]
         elif self._request.finish_by and not job.spec.window_us and len(times_s) == 1:

@@ -33,6 +33,14 @@ async def test_a_finish_time_is_enough_to_spread_jobs_without_windows(pipeline):
     assert plan["after"]["deadlines"] == {"02:02": 1}
 
 
+async def test_a_plan_warns_if_the_order_keeps_a_job_past_the_finish_time(pipeline):
+    for name, hour in (("early", 2), ("pinned", 6), ("late", 7)):
+        await pipeline.add(name, f"0 {hour} * * *")
+    request = {"hours": "01:00-05:00", "finish_by": "06:00", "pinned": ["pinned"]}
+    why = (await pipeline.call("night/plan", request))["why"]
+    assert "would end after 06:00, because of jobs that cannot move, such as default/late" in why
+
+
 async def test_a_finish_time_that_is_no_time_is_refused(pipeline):
     error = await pipeline.call("night/plan", {"finish_by": "dawn"}, status=400)
     assert "06:00" in str(error)

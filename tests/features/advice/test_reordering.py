@@ -1,5 +1,7 @@
 """A plan that changes the order of jobs lists the pairs, and needs a confirmation."""
 
+import re
+
 import pytest
 
 from tests.kit.tables import table_of
@@ -45,3 +47,12 @@ def test_the_console_lists_them_too(pages):
 def test_no_kind_of_reader_is_passed_without_a_word(run, pages, reader, note):
     pages.client.jobs.create({"name": "reader", "url": "http://127.0.0.1:9/"} | reader)
     assert note in run("insight", "recommend", "plan", "extract", "--hours", "01:35-01:40").output
+
+
+def test_a_plan_is_undone_by_its_own_command(run, pages):
+    command = ("insight", "recommend", "plan")
+    applied = run(*command, "report", "--hours", "03:00-04:00", "--finish-by", "05:00", "--apply")
+    assert pages.client.jobs.read("report")["schedule"] == "0 3 * * *"
+    batch = re.search(r"plan --undo (\S+)", applied.output)[1]
+    assert "moved 1 job back" in run(*command, "--undo", batch).output
+    assert pages.client.jobs.read("report")["schedule"] == "0 2 * * *"
