@@ -264,11 +264,13 @@ def _add_metrics(
     others = []
     for column in columns:
         values, target = _values(sample, column), _metric_field(column)
-        if not values or 2 * sum(map(_is_number, values)) <= len(values):
-            continue
-        if _COUNT_NAME.fullmatch(plain(column)) and _is_metric(target) and target not in chosen:
+        is_numeric = 2 * sum(map(_is_number, values)) > len(values)
+        # In a file that is sorted by job, another job's metric is empty in all of the first rows.
+        is_wanted = is_numeric or not values or plain(column).startswith(("metric_", "metrics_"))
+        is_count = _COUNT_NAME.fullmatch(plain(column))
+        if is_wanted and is_count and _is_metric(target) and target not in chosen:
             chosen[target] = column
-        else:
+        elif is_numeric:
             others.append(repr(column))
     listed = ", ".join(others[:10])
     return [f"to import the numbers in {listed}, map each column to {METRIC}"] if others else []

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
+from app.client.amounts import check_amounts
 from app.client.api import ApiClient
 from app.client.columns import Plan, make_plan
 from app.client.past_runs import Reading, is_slurm_step, job_fields, settled, to_document
@@ -124,6 +125,7 @@ def plan_import(sheet: Sheet, columns: Mapping[str, str], reading: Reading) -> t
     plan = make_plan(sheet.columns, columns, job=reading.job, sample=sheet.sample())
     reading = replace(reading, commas=sheet.has_commas)
     reading = settled((line.values for line in sheet.lines()), plan, reading)
+    plan, reading = check_amounts((line.values for line in sheet.lines()), plan, reading)
     overrides = reading.job and not plan.columns.keys().isdisjoint(("job_name", "job_id"))
     if not overrides and not reading.job_mapping:
         return plan, reading

@@ -16,9 +16,10 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
+from engine.core.numbers import AmbiguousNumber, Separator, plain_number
 
 Order = Literal["", "dmy", "mdy"]
-Sign = Literal["", ".", ","]
+Sign = Separator
 
 
 class Unreadable(ValueError):
@@ -85,7 +86,6 @@ _TWO_WAYS: Final = re.compile(r"(\d{1,2})([/-])(\d{1,2})\2(?:\d{4}|\d\d)(?!\d)")
 
 _NUMBER: Final = re.compile(r"([+-]?)([0-9]{1,400}(?:\.[0-9]+)?)(?:[eE]([+-]?[0-9]{1,3}))?")
 """A number. Its size is limited so that arithmetic with it is fast and cannot overflow."""
-_GROUPED: Final = re.compile(r"[+-]?\d{1,3}(?:(?P<group>[.,' \u00a0\u202f])\d{3})+(?:[.,]\d+)?")
 _COMPACT: Final = re.compile(
     r"(?P<year>(?:19|20)\d\d)(?P<month>0[1-9]|1[0-2])(?P<day>0[1-9]|[12]\d|3[01])"
     r"(?:(?P<hour>[01]\d|2[0-3])(?P<minute>[0-5]\d)(?P<second>[0-5]\d)?(?P<fraction>\d{3})?)?"
@@ -427,31 +427,11 @@ def number_of(value: Any, how: Spelling) -> Decimal | None:
     if not isinstance(value, str):
         number = Decimal(str(value))
         return number if number.is_finite() else None
-    text = value.strip()
-    grouped = _GROUPED.fullmatch(text)
-    if grouped:
-        text = _ungrouped(text, grouped["group"], how)
-    elif re.fullmatch(r"[+-]?\d+,\d+", text) and how.decimal != ".":
-        text = text.replace(",", ".")
-    return Decimal(text) if _NUMBER.fullmatch(text) else None
-
-
-def _ungrouped(text: str, group: str, how: Spelling) -> str:
-    """Normalize a number that has thousands separators or exactly three decimal places."""
-    signs = re.sub(r"[\d+-]", "", text)
-    if group not in ".,":
-        return text.replace(group, "").replace(",", ".")
-    if len(set(signs)) == 2:  # a thousands separator followed by a decimal separator
-        return text.replace(group, "").replace(",", ".")
-    if len(signs) > 1:
-        return text.replace(group, "")
-    if how.decimal:
-        return text.replace(",", ".") if group == how.decimal else text.replace(group, "")
-    if group == "." and not how.commas:
-        return text  # programs always write a decimal point
-    raise Unreadable(
-        f"{shown(text)} may be {text.replace(',', '.')} or {text.replace(group, '')}", _DECIMAL_HINT
-    )
+    try:
+        text = plain_number(value.strip(), how.decimal, may_have_commas=how.commas)
+    except AmbiguousNumber as error:
+        raise Unreadable(str(error), _DECIMAL_HINT) from None
+    return Decimal(text) if text and _NUMBER.fullmatch(text) else None
 
 
 def shown(value: object) -> str:

@@ -261,7 +261,8 @@ def stream_lines(file: BinaryIO, encoding: str, length_max: int) -> Iterator[str
                 raise ValueError(f"is longer than {length_max} characters")
             yield line
     finally:
-        wrapper.detach()  # otherwise the wrapper would close the file
+        if not wrapper.closed:
+            wrapper.detach()  # otherwise the wrapper would close the file
 
 
 def is_text(text: str) -> bool:

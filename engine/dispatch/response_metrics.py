@@ -10,6 +10,7 @@ from typing import Final
 
 from msgspec import UNSET, structs
 
+from engine.core.numbers import plain_number
 from engine.dispatch.response_capture import LOG_PROTOCOLS
 from engine.logs.store import LogId, LogStore
 from engine.model.expressions.errors import ExpressionError
@@ -24,9 +25,6 @@ SEARCHED_BYTES_MAX: Final = 64 << 20
 LINE_CHARS_MAX: Final = 10_000
 """In a longer line, the first match counts, because finding all can take quadratic time."""
 _ANSI: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
-_GROUPED: Final = re.compile(
-    r"[+-]?[1-9]\d{0,2}(?:([,'_ \xa0\u202f])\d{3}(?:\1\d{3})*(?:\.\d+)?|(\.)\d{3}(?:\.\d{3})+)"
-)
 
 
 def with_job_metrics(
@@ -39,7 +37,8 @@ def with_job_metrics(
         for name, pattern in patterns.items():
             try:
                 if (group := last_match(pattern, text)) is not None:
-                    found[name] = _ungrouped(group.strip())
+                    # Programs that group the digits in their messages write a decimal point.
+                    found[name] = plain_number(group.strip(), ".") or group.strip()
             except ValueError as error:  # RE2 rejects a few patterns that pass validation
                 problems[name] = str(error)
     for metric in spec.metrics:
@@ -97,13 +96,3 @@ def last_match(pattern: str, text: str) -> str | None:
         pattern = f"(?:{pattern}).*"
     marked: str = pc.replace_substring_regex(line, pattern, "\n\\1\n").to_pylist()[0]
     return marked.split("\n")[-2]
-
-
-def _ungrouped(text: str) -> str:
-    """Remove the thousands separators from a number.
-
-    >>> [*map(_ungrouped, ("1,234.5", "1 234", "1.234.567", "1.234", "1,5", "0,125"))]
-    ['1234.5', '1234', '1234567', '1.234', '1,5', '0,125']
-    """
-    match = _GROUPED.fullmatch(text)
-    return text.replace(match[1] or match[2], "") if match else text

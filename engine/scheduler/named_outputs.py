@@ -7,12 +7,13 @@ from collections.abc import Collection, Mapping
 import msgspec
 
 from engine.core.errors import InvalidDocument
+from engine.core.numbers import near_number_problem
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Job
 from engine.model.runs.masking import Path, is_credential_name, paths_below
-from engine.model.runs.report import NO_REPORT
+from engine.model.runs.report import NO_REPORT, TEXT_MARK
 from engine.model.runs.sealed import Masked, Sealer
 from engine.model.workflows.step_output import Bundle
 from engine.model.workflows.workflow import graph_of
@@ -61,8 +62,11 @@ def run_outputs(view: View, progress: Progress) -> RunOutputs:
         paths = paths_below(paths, part.item) if part.item >= 0 else paths
         values = masked_outputs(view, workflow, part.node, _masked(values, paths))
         sealer = view.sealer(workflow.id)
+    texts = {name: as_text(value.shown) for name, value in values.items()}
+    # A text that only resembles a number has had its warning at the step that reported it.
     report = NO_REPORT.with_warnings(*warnings).with_values(
-        (name, as_text(value.shown), f"the output {name!r}") for name, value in values.items()
+        (name + TEXT_MARK * bool(near_number_problem(text)), text, f"the output {name!r}")
+        for name, text in texts.items()
     )
     if not progress.run.captures_output:
         return RunOutputs(report=report)

@@ -57,6 +57,7 @@ _FIELD_LEVELS: Final = {
     "inherits_covers": 7,
     "latest_only": 7,
     "code": 7,
+    "goals": 7,
     "compatibility": 7,
 }
 """The log format level that introduced each job field. Default values need no level."""
@@ -104,8 +105,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field success_condition of a workflow step"))
     if spec.secrets and any(REFERENCE.fullmatch(part.webhook.url) for part in spec.parts):
         requirements.append((6, "a secret as the whole URL"))
-    if spec.goals or any(step.goals for step in spec.steps.values()):
-        requirements.append((7, "a bound or a direction of a metric"))
+    if any(step.goals for step in spec.steps.values()):
+        requirements.append((7, "a bound or a direction of a step's metric"))
     if any(step.metrics for step in spec.steps.values()):
         requirements.append((6, "the field metrics of a workflow step"))
     if (spec.success_condition or spec.steps) and any(map(_checks_reported_values, spec.parts)):

@@ -45,7 +45,8 @@ def status(
             job = client.jobs.read(qualified(ref, namespace))
             runs = client.executions.list(job_id=job["id"], limit=RUNS_SHOWN).first()["executions"]
             copies = read_copies(client, job["id"])
-            lines = [*_job_lines(job, runs), *(_copy_lines(copies, job) if copies else ())]
+            results = _results(client, runs) if output is Output.TABLE else {}
+            lines = [*_job_lines(job, runs, results), *(_copy_lines(copies, job) if copies else ())]
             show(
                 {"job": job, "runs": runs, **({"copies": copies} if copies else {})}, output, lines
             )
@@ -181,7 +182,19 @@ def _cause(run: Mapping[str, Any]) -> str | None:
     return run.get("cause_line") or run["error"] or run["reason"] or None
 
 
-def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def _results(client: ApiClient, runs: Sequence[types.Execution]) -> dict[str, str]:
+    """Return the metrics and the warnings of the latest of some runs that has ended."""
+    ended = (run for run in runs if run["status"] in ("success", "failed"))
+    if (latest := next(ended, None)) is None:
+        return {}
+    run = client.executions.read(latest["id"])
+    metrics = (f"{name}={value:.15g}" for name, value in run.get("metrics", {}).items())
+    return {"metrics": ", ".join(metrics), "warnings": "; ".join(run.get("warnings", ()))}
+
+
+def _job_lines(
+    job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]], results: Mapping[str, str]
+) -> Iterator[str]:
     options = target_options(job)
     lines = options.get("run", "").splitlines()
     facts = {
@@ -192,6 +205,7 @@ def _job_lines(job: Mapping[str, Any], runs: Sequence[Mapping[str, Any]]) -> Ite
         "url": options.get("url"),
         "user": options.get("user"),
         "suspended": job.get("suspended_reason"),
+        **results,
     }
     yield from fields({name: value for name, value in facts.items() if value})
     table = [

@@ -25,7 +25,7 @@ MANIFEST: Final = ".chronos/value.json"
 METRICS_MAX: Final = 50
 _SCALARS: Final = (type(None), bool, int, float, str)
 _COLLECTIONS: Final[dict[str, Callable[..., Any]]] = {"list": list, "tuple": tuple, "set": set}
-_METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
+_METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
 
 Entry = dict[str, Any]
 """Describes one value in the manifest. It has a `type`, and a `value`, a `file` or `items`."""

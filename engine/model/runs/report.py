@@ -10,6 +10,7 @@ from typing import Final
 from msgspec import field, structs
 
 from engine.core import limits
+from engine.core.numbers import PLAIN, near_number_problem
 from engine.core.value import Value
 from engine.model.runs.tables import TableProfile
 
@@ -23,11 +24,11 @@ WARNINGS_MAX: Final = 20
 WARNING_CHARS_MAX: Final = 500
 NUMBER_CHARS_MAX: Final = 100
 BUILT_IN_METRICS: Final = ("duration_ms", "cpu_ms", "peak_memory_bytes")
-NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
-_NUMBER: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)
+NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_./@-]{0,63}")
+TEXT_MARK: Final = ":text"
+"""Follows the name of an output that is no metric, whatever it looks like."""
 _NOT_FINITE: Final = re.compile(r"[+-]?(?:nan|inf|infinity)", re.IGNORECASE | re.ASCII)
 _COMMIT: Final = re.compile(r"[0-9e]{7,}")
-_FORMATTED_NUMBER: Final = re.compile(r"[+-]?\d+(?:(?:,\d{3})+(?:\.\d+)?|,\d+)", re.ASCII)
 
 
 class LogSummary(Value, frozen=True, kw_only=True):
@@ -97,7 +98,8 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             values: each value's name, its text, and where it comes from, such as "line 3".
         """
         outputs, metrics, warnings = dict(self.outputs), dict(self.metrics), []
-        for name, text, source in values:
+        for written, text, source in values:
+            name = written.removesuffix(TEXT_MARK)
             if name.lower() == WARNING:
                 warnings.append(text or f"{source} is a warning without text")
             elif problem := _problem(name, text, outputs):
@@ -105,13 +107,15 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             else:
                 outputs[name] = text
                 metrics.pop(name, None)
-                is_number = _NUMBER.fullmatch(text) or _NOT_FINITE.fullmatch(text)
-                if is_number and math.isfinite(float(text)):
+                if name != written:
+                    continue
+                if PLAIN.fullmatch(text) and math.isfinite(float(text)):
                     metrics[name] = float(text)
-                elif is_number and not _COMMIT.fullmatch(text):
-                    warnings.append(f"{source} is no metric, because its number is not finite")
-                elif _FORMATTED_NUMBER.fullmatch(text):
-                    warnings.append(f"{source} is no metric; write the number without commas")
+                elif problem := _number_problem(text):
+                    warnings.append(
+                        f"{source} is no metric, because {problem}; write only the number, "
+                        f"without commas, or mark a text with the name {name}{TEXT_MARK}"
+                    )
         return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
 
     def with_metrics(self, values: Iterable[tuple[str, str]]) -> AttemptReport:
@@ -125,7 +129,7 @@ class AttemptReport(Value, frozen=True, kw_only=True):
             source = f"the metric {name[:70]!r}"
             if problem := name_problem(name):
                 warnings.append(f"{source} was ignored, because {problem}")
-            elif _NUMBER.fullmatch(text) and len(text) <= NUMBER_CHARS_MAX:
+            elif PLAIN.fullmatch(text) and len(text) <= NUMBER_CHARS_MAX:
                 numbers.append((name, text, source))
             else:
                 warnings.append(f"{source} was ignored, because {text[:60]!r} is not a number")
@@ -165,10 +169,17 @@ NO_REPORT: Final = AttemptReport()
 def name_problem(name: str) -> str:
     """Return why no output or metric can have a name, or "" if one can."""
     if not NAME.fullmatch(name):
-        return "a name has up to 64 letters, digits, `_`, `.` and `-`, and begins with a letter"
+        return "a name has up to 64 letters, digits, `_.-/@`, and begins with a letter"
     if name in BUILT_IN_METRICS:
         return f"Chronos measures {name} itself"
     return "that name is reserved for warnings" if name.lower() == WARNING else ""
+
+
+def _number_problem(text: str) -> str:
+    """Return why an output that was probably meant as a metric is none, or else ""."""
+    if PLAIN.fullmatch(text) or _NOT_FINITE.fullmatch(text):
+        return "" if _COMMIT.fullmatch(text) else "its number is not finite"
+    return near_number_problem(text)
 
 
 def _problem(name: str, text: str, outputs: dict[str, str]) -> str:

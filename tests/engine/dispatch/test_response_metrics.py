@@ -93,7 +93,7 @@ def test_a_condition_reads_metrics_which_are_kept_if_it_fails(condition, error):
         (["n"], "does not map"),
         ({"cpu_ms": "1"}, "measures cpu_ms itself"),
         ({"n": "metrics.n"}, "undeclared reference"),
-        ({"n": {"regex": "(a)"}}, "neither"),
+        ({"n": {"regex": "(a)"}}, "unknown key"),
         ({"n": {"pattern": r"\d+"}}, "exactly one group"),
         ({"n": {"pattern": r"(?<=a)(\d+)"}}, "not a supported"),
     ],
@@ -112,3 +112,31 @@ def test_metrics_are_returned_as_written_and_need_level_6():
         assert (
             level_needed_by(spec(**fields))[0] == level_needed_by(spec(dispatch=workflow))[0] == 6
         )
+
+
+def test_goals_share_the_field_with_sources_and_survive_a_round_trip():
+    metrics = {
+        "auc": {"at_least": 0.8},
+        "duration_ms": {"at_most": 60_000},
+        "n": {"pattern": r"(\d+)", "better": "lower"},
+        "size": "size(response.body)",
+    }
+    job = spec(metrics=metrics)
+    assert job_document(unsaved_job(job, enabled=True))["metrics"] == metrics
+    assert [source.name for source in job.metrics] == ["n", "size"]
+    assert level_needed_by(job)[0] == 7
+
+
+@pytest.mark.parametrize(
+    ("goal", "reason"),
+    [
+        ({"at_least": "80%"}, "not a number"),
+        ({"at_least": float("nan")}, "not a number"),
+        ({"at_least": 2, "at_most": 1}, "greater than"),
+        ({"better": "up"}, "not a direction"),
+        ({"min": 1}, "unknown key 'min'"),
+    ],
+)
+def test_a_wrong_goal_is_refused(goal, reason):
+    with pytest.raises(InvalidDocument, match=reason):
+        spec(metrics={"auc": goal})

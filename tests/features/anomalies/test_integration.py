@@ -214,3 +214,20 @@ def test_a_shrinking_backup_is_an_anomaly_also_in_a_workflow_step(
             return {row["job_name"] for row in list_anomalies(node) if row.get("metric") == "bytes"}
 
         wait_for(lambda: shrunk() == {"command", "workflow.backup"}, 120, "both anomalies")
+
+
+def test_a_bound_of_a_step_raises_an_anomaly_at_its_first_run(tmp_path, monkeypatch):
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    step = {
+        "type": "script",
+        "config": {"run": 'echo val/auc=0.66 >> "$CHRONOS_OUTPUT"'},
+        "metrics": {"val/auc": {"at_least": 0.8}},
+    }
+    workflow = {"type": "workflow", "workflow": {"nodes": {"train": step}}}
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        document = {"name": "model", "enabled": True, "schedule": "@every 2s", "dispatch": workflow}
+        node.request("POST", "/api/v1/jobs", json=document)
+        [finding] = wait_for(lambda: list_anomalies(node), what="a finding")
+        assert finding["evidence"] == "val/auc: 0.66, should be at least 0.8"

@@ -72,6 +72,10 @@ async def test_a_command_inherits_no_ignored_signal():
         ("my rows=1", "a name has"),
         ("cpu_ms=1", "measures"),
         ("rows=1,200", "without commas"),
+        ("rows=1200 orders.csv", "text after its number"),
+        ("size=4.0K", "text after its number"),
+        ('rows="1200"', "in quotes"),
+        ("rows=", "empty"),
     ],
 )
 def test_a_bad_line_is_named_and_spares_the_others(line, reason):
@@ -119,3 +123,10 @@ async def test_merged_streams_keep_the_order_of_the_output():
 async def test_python_loses_no_line_when_it_is_killed_unless_the_job_buffers(env, output):
     script = "import os; print('loaded'); os.kill(os.getpid(), 9)"
     assert (await run_line(f'exec {sys.executable} -c "{script}"', env=env)).output == output
+
+
+def test_a_text_can_begin_with_digits_or_be_marked():
+    lines = ["day=2027-01-02", "commit=7e91fab", "version=1.2.3", "id:text=1234567", "p@10=0.5"]
+    report = NO_REPORT.with_output_file("\n".join(lines))
+    assert (report.metrics, report.warnings) == ({"p@10": 0.5}, ())
+    assert report.outputs["id"] == "1234567"
