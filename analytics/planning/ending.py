@@ -19,8 +19,11 @@ from analytics.planning.replay import replay, usual_peak
 
 SIMILAR_PEAK: Final = 1.03
 """A peak up to this multiple of another is worth an earlier end."""
-BISECTIONS: Final = {60: 6, 500: 2}
-"""How many earlier ends are tried, by the most jobs. The peak of a large night rises with any."""
+SEARCHES: Final = {60: (6, 1.0), 250: (3, 0.25)}
+"""By the most jobs, how many earlier ends are tried, and in which last share of the night.
+
+The more jobs there are, the less an end can move before the peak rises.
+"""
 
 
 def with_earliest_end(night: Night, model: NightModel) -> Problem:
@@ -28,8 +31,8 @@ def with_earliest_end(night: Night, model: NightModel) -> Problem:
     if night.peak or not model.start_times:  # under a given peak, the costs favor an early end
         return model.problem
     search = _EndSearch(night, model)
-    steps = next((steps for most, steps in BISECTIONS.items() if len(model.lengths) <= most), 0)
-    low, high = search.first_end, search.latest_end()
+    searches = (each for most, each in SEARCHES.items() if len(model.lengths) <= most)
+    (steps, share), high = next(searches, (0, 0.0)), search.latest_end()
     if not (steps or model.problem.limits):
         return search.ending_by(high)
     # The room for slow runs can rule out the simplest plan, which must then not be the better one.
@@ -38,6 +41,7 @@ def with_earliest_end(night: Night, model: NightModel) -> Problem:
         high, peaks = simplest_end, search.peaks_by(simplest_end)
     if peaks is None:  # the turns at a semaphore need more time
         return model.problem
+    low = high - share * (high - search.first_end)
     for _ in range(steps):
         middle = (low + high) / 2
         if (earlier := search.peaks_by(middle)) and earlier.is_similar_to(peaks):
@@ -91,7 +95,7 @@ class _EndSearch:
         if self._night.has_finish_time:
             return float(max(ends[-1] for ends in self._ends.values()))
         nights = [starts[index][self.simplest[index]] + lengths[index] for index in self._delayed]
-        usual_end = np.max(nights, axis=0).mean() if nights else 0
+        usual_end = np.median(np.max(nights, axis=0)) if nights else 0
         return float(max(usual_end, *(times[-1] for times in starts.values())))
 
     def ending_by(self, end: float) -> Problem:
