@@ -91,7 +91,7 @@ def _own_footprint(job: NightJob, steps: Sequence[NightJob]) -> Footprint:
         footprint.add(SEMAPHORE + name, is_running.astype(float))
     if job.machine and any(job.demands) and not job.is_observed:
         footprint.add(job.machine, is_running * np.c_[job.demands])
-    runs = defaultdict(list)
+    runs: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
     for step in steps:
         if step.machine and any(step.demands):
             runs[step.machine] += observed_runs(step, step.demands)

@@ -58,7 +58,7 @@ class NightModel:
         offsets = relief | self._observed_loads()
         self.problem = Problem(tasks, limits, offsets, order if order and order.binds() else None)
         nightly = dict(sorted(nightly_runs(night), reverse=True))
-        self.start_times: dict[int, Floats] = {}
+        self.start_times: dict[int, Slots] = {}
         self.lengths: dict[int, Floats] = {}
         for index in self.problem.movable:
             job = night.jobs[index]
@@ -76,7 +76,7 @@ class NightModel:
 
     def _observed_loads(self) -> dict[str, Floats]:
         """Return the load of the observed runs that do not move with a workflow."""
-        runs = defaultdict(list)
+        runs: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         for job in self._night.jobs:
             if job.is_observed and job.machine and not job.workflow:
                 runs[job.machine] += observed_runs(job, job.demands)

@@ -85,7 +85,6 @@ insights/recommendations:
     insight recommend try: needs the demo company
     job canary get: needs a trial
     insight recommend plan: needs jobs with a history
-    insight recommend balance --undo: needs a crowded schedule
 
 integrations/collaboration:
   setup: job etl/nightly
