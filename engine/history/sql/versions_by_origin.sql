@@ -5,8 +5,8 @@ FROM job_versions AS job
 LEFT JOIN version_origins USING (raft_index, raft_pos)
 WHERE change = 'updated' AND ($jobs::VARCHAR[] IS NULL OR job.job_id IN (SELECT unnest($jobs::VARCHAR[])))
     AND CASE
-        WHEN origin IS NULL THEN regexp_full_match(comment, $former, 's') AND contains(comment, coalesce($batch, ''))
-        ELSE list_contains($kinds, kind) AND ($batch IS NULL OR batch = $batch)
+        WHEN origin IS NULL THEN regexp_full_match(comment, $former::VARCHAR, 's') AND contains(comment, coalesce($batch::VARCHAR, ''))
+        ELSE list_contains($kinds::VARCHAR[], kind) AND ($batch IS NULL OR batch = $batch::VARCHAR)
     END
 ORDER BY raft_index DESC, raft_pos DESC
 LIMIT $most

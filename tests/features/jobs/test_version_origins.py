@@ -1,9 +1,10 @@
 """A version stores its origin as fields. That of an earlier release is read from its comment."""
 
 import pytest
+from msgspec import structs
 
 from engine.history.former_origins import origin_from_comment
-from engine.history.queries.version_origins import versions_by_origin
+from engine.history.queries.version_origins import imported_versions, versions_by_origin
 from engine.model.jobs.origin import OriginKind, PredictedPeak, PredictedSaving, VersionOrigin
 from engine.state.messages.jobs import UpdateJob
 from tests.kit.pipeline import open_pipeline
@@ -72,3 +73,13 @@ async def test_a_users_comment_is_only_displayed(pipeline):
     assert pipeline.view.job("default/load").version == 1 + len(RELEASED)
     assert recorded(pipeline, *(origin.kind for origin in RELEASED.values())) == []
     assert (await pipeline.call("bulk"))["batches"] == []
+
+
+async def test_the_baseline_of_an_import_has_each_import_and_the_version_before_it(pipeline):
+    job = pipeline.view.job((await pipeline.add("load", "0 2 * * *"))["id"])
+    for origin in (VersionOrigin(), VersionOrigin(), VersionOrigin(kind=OriginKind.IMPORT), None):
+        edit = UpdateJob(id=job.id, spec=job.spec, enabled=True, next_us=None, comment="edited")
+        pipeline.door.store.apply(structs.replace(edit, origin=origin))
+    assert len(recorded(pipeline, OriginKind.IMPORT)) == 1
+    versions = imported_versions(pipeline.door.history, [job.id])[job.id]
+    assert [version.is_import for version in versions] == [False, False, True]
