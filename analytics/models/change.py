@@ -32,13 +32,11 @@ from engine.model.jobs.job import MetricGoal
 DEVIATIONS: Final = 4.5
 """How many standard deviations one run may stray."""
 STREAK_DEVIATIONS: Final = 2.4
-STREAK_SHARE_MIN: Final = 0.7
-"""Two runs in a row may stray this many deviations, and this share of one run's least distance."""
+"""The same for two runs in a row."""
 STREAK_SLACK: Final = 0.25
 """The mean of the two runs counts, if neither falls short of it by more than this share."""
 CHANCE_DEVIATIONS: Final = 3.0
-FALL_MARGIN: Final = 2.5
-RISE_MARGIN: Final = 4.0
+SINGLE_MARGIN: Final = 4.0
 STREAK_MARGIN: Final = 2.5
 """A metric may stray this many times as far as it does in a typical week."""
 EXTREME_WINDOWS_MIN: Final = 3
@@ -48,8 +46,8 @@ COST_RATIO_MAX: Final = 4.0
 FREQUENT_COST_RATIO_MAX: Final = 10.0
 ERRATIC_DEVIATIONS: Final = 5.5
 """A cost at that ratio is always unusual. For a frequent, erratic job it grows up to these two."""
-HOLIDAY_RATIO: Final = 1.15
-"""A holiday is within this ratio of the quietest day of the week."""
+HOLIDAY_SHARE: Final = 0.5
+"""A holiday is within this share of a streak's distance from the quietest day of the week."""
 CHRISTMAS_RATIO: Final = 3.0
 SPARSE_RUNS_MIN: Final = 14
 SPARSE_QUANTILE: Final = 0.85
@@ -82,7 +80,7 @@ class _Side(NamedTuple):
         distances = self.distances(values, level)
         lengths = streak_lengths(distances > (1 - STREAK_SLACK) * self.streak)
         earlier = np.append(0, lengths[:-1])
-        is_like_holiday = np.abs(distances - self.holiday) <= math.log(HOLIDAY_RATIO)
+        is_like_holiday = np.abs(distances - self.holiday) <= HOLIDAY_SHARE * self.streak
         is_long_weekend = (earlier == 1) & is_like_holiday
         is_streak = (earlier > 0) & ~is_long_weekend
         before = np.minimum(np.append(0, distances[:-1]), (1 + STREAK_SLACK) * self.streak)
@@ -165,17 +163,17 @@ def _side(sign: int, runs: Runs, values: Floats, usual: Usual, scale: Scale) -> 
         single = np.minimum(single, _cost_width_max(runs, usual.spread))
     else:
         distances = sign * (values - usual.level - offset)
-        margin = RISE_MARGIN if sign > 0 else FALL_MARGIN
-        single = np.maximum(single, margin * _weekly_extreme(distances, usual.window))
+        single = np.maximum(single, SINGLE_MARGIN * _weekly_extreme(distances, usual.window))
         paired = np.minimum(distances, np.append(np.nan, distances[:-1]))
         streak = _width(STREAK_DEVIATIONS + 2 * more, usual.spread, counts)
         streak = np.maximum(streak, STREAK_MARGIN * _weekly_extreme(paired, usual.window))
-        streak = np.maximum(streak, STREAK_SHARE_MIN * math.log(ratio_min))
+        streak = np.maximum(streak, math.log(ratio_min))
     single = np.maximum(single, math.log(ratio_min))
     if sign < 0 and is_infrequent(runs) and not scale.is_cost:
-        holiday, year_end = _holiday_falls(runs, usual)
-        single = np.maximum(single, np.nan_to_num(holiday + math.log(HOLIDAY_RATIO)))
-        single, streak = np.maximum(single, year_end), np.maximum(streak, year_end)
+        holiday = _holiday_falls(usual)
+        single = np.fmax(single, holiday + streak)
+        year_end = holiday + streak + _year_end_falls(runs)
+        single, streak = np.fmax(single, year_end), np.fmax(streak, year_end)
     factor = RANGE_FACTORS.get(runs.sensitivity, 1.0)
     edge = usual.level + offset
     amount = scale.from_log(edge)
@@ -192,7 +190,7 @@ def _cost_width_max(runs: Runs, spread: Floats) -> Floats:
     return np.clip(ERRATIC_DEVIATIONS * spread, math.log(COST_RATIO_MAX), math.log(ratio_max))
 
 
-def _weekly_extreme(distances: Floats, window: int, quantile: float = EXTREME_QUANTILE) -> Floats:
+def _weekly_extreme(distances: Floats, window: int) -> Floats:
     """Return the distance that a metric reaches again and again, or 0 while that is unknown.
 
     Rainy days and bursts of visitors are far more frequent than the spread suggests. One incident
@@ -201,23 +199,26 @@ def _weekly_extreme(distances: Floats, window: int, quantile: float = EXTREME_QU
     padded = np.pad(np.nan_to_num(distances), (window, 0))
     peaks = sliding_window_view(padded, window)[1:].max(axis=1)
     size, least = EXTREME_WINDOWS * window, EXTREME_WINDOWS_MIN * window
-    return np.nan_to_num(rolling_quantile(peaks, size, least, quantile))
+    return np.nan_to_num(rolling_quantile(peaks, size, least, EXTREME_QUANTILE))
 
 
-def _holiday_falls(runs: Runs, usual: Usual) -> tuple[Floats, Floats]:
-    """Return the fall at which a run looks like a holiday, and the fall allowed at year's end.
+def _holiday_falls(usual: Usual) -> Floats:
+    """Return the fall at which each run would look like the quietest day of its week.
 
-    A holiday looks like the quietest day of the week. A metric without such a day has none.
+    It is NaN for a metric without such a day, which has no holidays either.
     """
     week = sliding_window_view(np.pad(usual.effect, (7, 0)), 7)[1:]
     quietest = week.min(axis=1)
     has_weekend = np.median(week, axis=1) - quietest >= math.log(QUIET_RATIO)
-    falls = np.where(has_weekend, usual.least - quietest, np.nan)
+    return np.where(has_weekend, usual.least - quietest, np.nan)
+
+
+def _year_end_falls(runs: Runs) -> Floats:
+    """Return how much quieter than a holiday each run at year's end may be, and NaN for others."""
     local_us = local_times(runs.at_us, runs.timezone)
-    # Christmas and New Year's Day are quieter still. A nightly job reports on them a day later.
-    is_eve, is_after = ~is_year_end(local_us - 3 * DAY_US), ~is_year_end(local_us + 2 * DAY_US)
-    ratio = np.where(is_eve | is_after, CHRISTMAS_RATIO, HOLIDAY_RATIO)
-    return falls, np.where(is_year_end(local_us), np.nan_to_num(falls + np.log(ratio)), 0.0)
+    # These are Christmas and New Year's Day, and the days after, when a nightly job reports them.
+    is_quietest = ~is_year_end(local_us - 3 * DAY_US) | ~is_year_end(local_us + 2 * DAY_US)
+    return np.where(is_year_end(local_us), is_quietest * math.log(CHRISTMAS_RATIO), np.nan)
 
 
 def _follow_changes(

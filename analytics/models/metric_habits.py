@@ -30,8 +30,8 @@ _LARGE_COUNT: Final = 1e4
 SMALL_COUNT_MAX: Final = 20
 SMALL_COUNT_CHANCE: Final = 0.3
 """A count that small repeats with at least this chance, even if a short history hides that."""
-REPEAT_CHANCE_MAX: Final = 1e-3
-"""A metric has stopped moving if it repeats a value for longer than it would once in 1,000 days."""
+REPEAT_CHANCE_MAX: Final = 3e-3
+"""A metric has stopped moving if it repeats a value for longer than it would about once a year."""
 
 
 def unusual_zeros(runs: Runs) -> Bools:

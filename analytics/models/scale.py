@@ -56,10 +56,10 @@ RESOURCES: Final = {
 }
 """Only their growth does harm."""
 COUNTS: Final = Scale(
-    difference_min=5, outlier_fall=1.25, outlier_rise=1.25, level_fall=1.25, is_cost=False
+    difference_min=5, outlier_fall=1.2, outlier_rise=1.2, level_fall=1.25, is_cost=False
 )
 FRACTIONS: Final = Scale(
-    difference_min=0, outlier_fall=1.1, outlier_rise=1.1, level_fall=1.1, is_cost=False
+    difference_min=0, outlier_fall=1.08, outlier_rise=1.08, level_fall=1.1, is_cost=False
 )
 """These ratios only matter for a metric that hardly varies, such as a model's score."""
 

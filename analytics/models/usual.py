@@ -28,7 +28,7 @@ FREQUENT_LEVEL_RUNS: Final = 61
 """The current level is the median of this many runs, so it follows a shift after half of them."""
 FREQUENT_RUNS_MIN: Final = 20
 SPREAD_RUNS: Final = 100
-EFFECT_PERIODS: Final = 8
+EFFECT_PERIODS: Final = 12
 QUIET_RATIO: Final = 1.15
 """A weekday or an hour is quiet if its values are usually this far below the level."""
 QUIET_RUNS_MIN: Final = 4

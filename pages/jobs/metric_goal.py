@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 DURATION: Final = "duration_ms"
-DIRECTIONS: Final = {"higher": "Higher", "lower": "Lower", "neither": "Neither"}
+DIRECTIONS: Final = {"": "By its name", "higher": "Higher", "lower": "Lower", "neither": "Neither"}
 BOUNDS: Final = {"at_least": "At least", "at_most": "At most"}
 
 
@@ -49,9 +49,11 @@ def goal_button(console: Console, job: types.Job, metric: str, label: str) -> No
         better = st.segmented_control(
             "Better",
             [*DIRECTIONS],
-            default=entry.get("better"),
+            default=entry.get("better", ""),
+            required=True,
             format_func=lambda direction: DIRECTIONS[direction],
-            help="A change in the better direction is no anomaly.",
+            help="A change in the better direction is no anomaly. Well-known names, such as `auc` "
+            "and `rejected`, have a direction already.",
         )
         unit = "" if metric_unit(metric) == "number" else f" ({metric_unit(metric)})"
         bounds = {
@@ -61,7 +63,7 @@ def goal_button(console: Console, job: types.Job, metric: str, label: str) -> No
         st.caption("A value beyond a bound is an anomaly, and one within it is not.")
         if not st.form_submit_button("Save", type="primary"):
             return
-    changed = entry | bounds | {"better": better}
+    changed = entry | bounds | {"better": better or None}
     is_empty = all(value is None for value in changed.values())
     patch = cast("types.JobDocumentPatch", {"metrics": {name: None if is_empty else changed}})
     console.submit(

@@ -1647,7 +1647,7 @@ class AsyncExplore(AsyncAsking):
     async def find_metrics(
         self, document: types.ChartRequest, *, idempotency_key: str | None = None
     ) -> types.ReportedMetrics:
-        """List up to 1,000 metrics that a view's jobs have reported since the start of its
+        """List up to 1,000 metrics, text outputs and inputs each of a view's jobs in its
         period.
         """
         result: types.ReportedMetrics = await self._asks(
@@ -1744,7 +1744,8 @@ class AsyncFindings(AsyncAsking):
             namespace: Only anomalies of jobs in this namespace.
             feedback: Only anomalies with this feedback.
             grouped: List a group of anomalies as one, unless `job_id` or `feedback` is given. By
-                default, only jobs that fail together are listed as one.
+                default, only jobs that fail together are listed as one. If true, single slow runs
+                are left out too, unless `type` or `feedback` is given.
         """
         return AsyncPages(
             self._asks,
@@ -2856,7 +2857,7 @@ class AsyncNight(AsyncAsking):
     async def apply(
         self, document: types.NightMoves, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
-        """Apply all of a plan's moves, or none. `POST /api/v1/balance/undo` undoes them."""
+        """Apply all of a plan's moves, or none. The response has the ID of their `batch`."""
         result: types.BalanceDone = await self._asks(
             "POST", "/api/v1/night/apply", document=document, key=idempotency_key
         )
@@ -2868,6 +2869,13 @@ class AsyncNight(AsyncAsking):
         """Choose start times that lower the peak load, and replay recent nights with them."""
         result: types.PlannedNight = await self._asks(
             "POST", "/api/v1/night/plan", document=document, key=idempotency_key
+        )
+        return result
+
+    async def undo(self, batch: str, *, idempotency_key: str | None = None) -> types.BalanceDone:
+        """Give the jobs of an applied plan their former times, except for those edited since."""
+        result: types.BalanceDone = await self._asks(
+            "POST", f"/api/v1/night/{batch}/undo", key=idempotency_key
         )
         return result
 

@@ -3316,9 +3316,11 @@ class EditedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -4873,9 +4875,11 @@ class Job(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5087,9 +5091,11 @@ class JobDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5190,7 +5196,7 @@ class JobDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
-    metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
+    metrics: NotRequired[dict[str, str | dict[str, str | float] | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
@@ -5322,9 +5328,11 @@ class JobOptions(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5961,9 +5969,11 @@ class ListedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -6701,6 +6711,8 @@ class NightMove(TypedDict):
     measure: Literal["jobs", "cpu", "memory"]
     peak: float
     """The predicted peak of the job's machine or target."""
+    covers: NotRequired[str]
+    """For a move across midnight, the `covers` with which each run keeps its period."""
 
 
 class NightMoves(TypedDict):
@@ -6729,6 +6741,10 @@ class NightRequest(TypedDict):
     hours: NotRequired[str]
     """When jobs may start in their time zones, as in 01:00-05:00. The default is each job's
     window.
+    """
+    finish_by: NotRequired[str]
+    """When jobs must have ended in their time zones, as in 06:00. Without `hours`, a job that
+    has no window may start at any time between its present one and this.
     """
     measure: NotRequired[Literal["jobs", "cpu", "memory"]]
     peak: NotRequired[float | None]
@@ -6841,6 +6857,14 @@ class NotificationPatch(TypedDict):
     title: NotRequired[str | None]
     text: NotRequired[str | None]
     urgent: NotRequired[bool | None]
+
+
+class OfferedDependency(TypedDict):
+    """A job that starts after another one has ended, and probably needs its result."""
+
+    job: str
+    version: int
+    after: str
 
 
 class OtherReasons(TypedDict):
@@ -7283,10 +7307,12 @@ class PlannedNight(TypedDict):
     why: str
     is_feasible: bool
     notes: dict[str, list[str]]
-    """The jobs that stay in place or are left out, by reason."""
+    """The jobs that stay in place, are left out or cannot use all hours, by reason."""
     reversed: list[ReversedPair]
     """With `reorder`, the first 1,000 pairs of jobs whose order the plan does not keep."""
     reversed_total: int
+    dependencies: NotRequired[list[OfferedDependency]]
+    """Orders that only the start times ensure. Edit a job's `dependencies` to declare one."""
     before: ReplayedNights
     after: ReplayedNights
 
@@ -9045,9 +9071,13 @@ class ReportToWritePatch(TypedDict):
 
 
 class ReportedMetrics(TypedDict):
-    """The names of the metrics that a view's runs have reported, in alphabetical order."""
+    """The names of the metrics, text outputs and inputs of a view's runs, in alphabetical
+    order.
+    """
 
     metrics: list[str]
+    outputs: NotRequired[list[str]]
+    inputs: NotRequired[list[str]]
 
 
 class Repository(TypedDict):
@@ -10027,7 +10057,7 @@ class RunView(TypedDict):
     """How runs are summarized. The default depends on the measure."""
     by: NotRequired[str]
     """The grouping: one of job, namespace, host, version, status, trigger, cause, weekday,
-    hour, or tag:KEY.
+    hour, tag:KEY, output:NAME or input:NAME.
     """
     against: NotRequired[str]
     """The measure on the x axis of a scatter plot."""
@@ -10406,12 +10436,17 @@ class SelectedRuns(TypedDict):
 
 
 class SelectionDifference(TypedDict):
-    """A statement, and the shares of the selected and of the other runs for which it is true."""
+    """A statement, and the shares of the selected and of the other runs for which it is true.
+
+    Unless it says which jobs were selected, the others are the runs of the same jobs.
+    """
 
     name: str
     text: str
     selected: float
     others: float
+    same_runs: NotRequired[list[str]]
+    """Further statements that are true for nearly the same runs."""
 
 
 class SelectionRequest(TypedDict):
@@ -12561,6 +12596,8 @@ class Why(TypedDict):
     at: str
     date: NotRequired[str]
     """The date of the work, if the job has `covers` and `at` is one of its fire times."""
+    reason_code: NotRequired[str]
+    """Why the run waits or does not run, as a fixed word such as `policy`, if there is one."""
     verdict: Literal[
         "ran",
         "open",
@@ -12850,9 +12887,11 @@ class Workflow(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -13046,9 +13085,11 @@ class WorkflowDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str]]]
+    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
     """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number.
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
+    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
+    `better` (`higher`, `lower` or `neither`).
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -13167,7 +13208,7 @@ class WorkflowDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
-    metrics: NotRequired[dict[str, str | dict[str, str] | None] | None]
+    metrics: NotRequired[dict[str, str | dict[str, str | float] | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
