@@ -6,6 +6,7 @@ that the others share. The end is therefore limited first, and the peak is lower
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -35,20 +36,17 @@ def with_earliest_end(night: Night, model: NightModel) -> Problem:
     (steps, share), high = next(searches, (0, 0.0)), search.latest_end()
     if not (steps or model.problem.limits):
         return search.ending_by(high)
-    # The room for slow runs can rule out the simplest plan, which must then not be the better one.
-    simplest_end, peaks = search.simplest_end(), search.peaks_by(high)
-    if high < simplest_end and _is_higher(peaks, search.peaks_of(search.simplest)):
-        high, peaks = simplest_end, search.peaks_by(simplest_end)
-    if peaks is None:  # the turns at a semaphore need more time
+    peaks, simplest = search.peaks_by(high), search.peaks_of(search.simplest)
+    if peaks and not (simplest and peaks.exceed(simplest)):
+        low, lowest = high - share * (high - search.first_end), peaks
+        return search.earliest_with(lambda each: each.is_similar_to(lowest), low, high, steps)
+    # The room for slow runs has cost too much. The night ends as much later as it must.
+    later = max(high, search.simplest_end())
+    if search.peaks_by(later) is None:  # the turns at a semaphore need more time still
         return model.problem
-    low = high - share * (high - search.first_end)
-    for _ in range(steps):
-        middle = (low + high) / 2
-        if (earlier := search.peaks_by(middle)) and earlier.is_similar_to(peaks):
-            high = middle
-        else:
-            low = middle
-    return search.ending_by(high)
+    return search.earliest_with(
+        lambda each: not (simplest and each.exceed(simplest, SIMILAR_PEAK)), high, later, steps
+    )
 
 
 class _Peaks(NamedTuple):
@@ -59,6 +57,10 @@ class _Peaks(NamedTuple):
 
     replayed: Floats
     moved: Floats
+
+    def exceed(self, other: _Peaks, factor: float = 1) -> bool:
+        """Return whether a replayed peak, times a factor, is above that of another plan."""
+        return bool((factor * self.replayed > other.replayed + TOLERANCE).any())
 
     def is_similar_to(self, lowest: _Peaks) -> bool:
         return bool((np.array(self) <= SIMILAR_PEAK * np.array(lowest) + TOLERANCE).all())
@@ -105,6 +107,18 @@ class _EndSearch:
             last[index] = max(last[index], int(ends.searchsorted(end + TOLERANCE)) - 1)
         return replace(self._model.problem, last_options=last)
 
+    def earliest_with(
+        self, is_good: Callable[[_Peaks], bool], low: float, high: float, steps: int
+    ) -> Problem:
+        """Return the problem with the earliest end whose peaks are good, found by bisection."""
+        for _ in range(steps):
+            middle = (low + high) / 2
+            if (peaks := self.peaks_by(middle)) and is_good(peaks):
+                high = middle
+            else:
+                low = middle
+        return self.ending_by(high)
+
     def peaks_by(self, end: float) -> _Peaks | None:
         return self.peaks_of(place(self.ending_by(end)))
 
@@ -122,11 +136,6 @@ class _EndSearch:
             replayed=np.array([*map(usual_peak, replayed.values())]),
             moved=np.array([moved[machine].max() for machine in replayed]),
         )
-
-
-def _is_higher(peaks: _Peaks | None, other: _Peaks | None) -> bool:
-    """Return whether a plan exceeds a limit, or has a higher peak than another that does not."""
-    return peaks is None or bool(other and (peaks.replayed > other.replayed + TOLERANCE).any())
 
 
 def _slow_length(lengths: Floats) -> float:

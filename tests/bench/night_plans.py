@@ -4,7 +4,7 @@
 
 The durations vary like the runs in `histories/julia.json` (see `job_histories.py`), or in another
 copy of that file. Each job is scaled to a usual length of 2 to 134 minutes. The planner sees 28
-nights, and 28 more test its plan. It was tuned with the seeds 0 to 2.
+nights, and 28 more test its plan. It was tuned with the seeds 0 to 3.
 """
 
 # ruff: noqa: T201  # a script
@@ -89,4 +89,4 @@ def read_histories(path):
 
 if __name__ == "__main__":
     file = sys.argv[1] if sys.argv[1:] else DATA / "histories/julia.json"
-    main(read_histories(file), int(sys.argv[2]) if sys.argv[2:] else 3)
+    main(read_histories(file), int(sys.argv[2]) if sys.argv[2:] else 4)
