@@ -23,7 +23,7 @@ NAMED_MAX: Final = 5
 def without_consequences(found: Sequence[Finding], known: Sequence[Finding]) -> list[Finding]:
     """Return the anomalies to record. Each names the other measures that it stands for."""
     reported = [new for new in found if any(is_same_episode(old, new) for old in known)]
-    consequences = []
+    consequences: list[Finding] = []
     for finding in sorted((new for new in found if new not in reported), key=_most_telling_first):
         is_consequence = any(_follows_from(finding, other) for other in (*reported, *known))
         (consequences if is_consequence else reported).append(finding)

@@ -100,7 +100,7 @@ def findings(
             execution_id=str(
                 runs.ids[lasting.last if lasting.example is None else lasting.example]
             ),
-            evidence=_subject(runs.metric) + lasting.summary,
+            evidence=_subject(runs.metric, detector.signal) + lasting.summary,
         )
         yield resolved(anomaly) if lasting.is_over else anomaly
     if judged.lasting is not None:
@@ -273,7 +273,9 @@ def _evidence(anomaly: Finding, runs: Runs, judged: DetectorResult, first: int, 
     the episode grows.
     """
     goal, unit = goal_of(runs), anomaly.unit
-    words = f"{_subject(runs.metric)}{format_with_unit(anomaly.value, unit)}"
+    words = (
+        f"{_subject(runs.metric, Signal(anomaly.signal))}{format_with_unit(anomaly.value, unit)}"
+    )
     if anomaly.detector == OUTLIER_DETECTOR:
         if goal.at_least is not None and anomaly.value < goal.at_least:
             return f"{words}, should be at least {format_with_unit(goal.at_least, unit)}"
@@ -308,9 +310,9 @@ def usual_words(values: Floats, unit: str) -> str:
     return f"usual is {' to '.join(dict.fromkeys(edges))}"
 
 
-def _subject(metric: str) -> str:
-    """Return the words with which the evidence names its metric. Durations need none."""
-    return f"{metric_title(metric)}: " if metric else ""
+def _subject(metric: str, signal: Signal) -> str:
+    """Return the words with which the evidence names its measure, if it is about one."""
+    return f"{metric_title(metric)}: " if metric or signal is Signal.DURATION else ""
 
 
 def _json_safe(value: float) -> float:

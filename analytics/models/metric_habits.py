@@ -36,7 +36,7 @@ REPEAT_CHANCE_MAX: Final = 3e-3
 
 def unusual_zeros(runs: Runs) -> Bools:
     """Return the zeros that are neither a habit of the metric nor chance."""
-    is_zero = runs.duration_ms == 0
+    is_zero: Bools = runs.duration_ms == 0
     if not is_zero.any():
         return is_zero
     is_weekly = _recurs(runs, is_zero, WEEK_US)

@@ -78,7 +78,7 @@ def rolling_quantile(
     import pandas as pd  # takes a second to import, so keep it out of node startup
 
     quantiles = pd.Series(values[is_known]).rolling(size, min_periods=least).quantile(quantile)
-    return np.append(np.nan, quantiles.to_numpy())[np.cumsum(is_known) - is_known]
+    return np.asarray(np.append(np.nan, quantiles.to_numpy())[np.cumsum(is_known) - is_known])
 
 
 def rolling_deviation(

@@ -419,7 +419,7 @@ def _goal(console: Console, finding: types.Finding) -> None:
         return
     with suppress(ApiError):  # the user may be allowed to read only the job's runs
         job = console.client.jobs.read(finding["job_id"])
-        goal_button(console, job, finding.get("metric", ""), "Set goal")
+        goal_button(console, job, finding.get("metric", ""))
 
 
 def _action_buttons(console: Console, finding: types.Finding, note: str) -> None:

@@ -79,9 +79,13 @@ def _extent(anomaly: types.Finding) -> tuple[datetime, datetime]:
     return first, last
 
 
-def _expected(anomaly: types.Finding, view: RunView) -> tuple[float, ...]:
+def _expected(anomaly: types.Finding, view: RunView) -> tuple[float | None, float | None]:
     """Return the expected range in the view's unit, unless the detector measures something else."""
     measured = anomaly["signal"], anomaly["unit"]
     is_drawn = anomaly.get("metric") or measured in (("duration", "ms"), ("failures", "share"))
     factor = 1000 if anomaly["unit"] == "s" else 1
-    return (anomaly["low"] * factor, anomaly["high"] * factor) if is_drawn and not view.by else ()
+    return (
+        (anomaly["low"] * factor, anomaly["high"] * factor)
+        if is_drawn and not view.by
+        else (None, None)
+    )

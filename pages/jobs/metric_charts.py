@@ -25,7 +25,7 @@ from app.console.widgets.time_range import TimeRange
 from engine.core.clock import from_datetime, rfc3339
 from engine.timing.periods import Covers, Dates
 from pages.jobs.code_marks import code_of_runs, effect_of_code, mark_code_changes
-from pages.jobs.metric_goal import bounds_words, goal_button
+from pages.jobs.metric_goal import goal_button
 from pages.jobs.recent_runs import RUNS_READ, RecentRuns, run_order
 from pages.jobs.shown_job import ShownJob
 from pages.workflows.states import seconds_of
@@ -153,7 +153,10 @@ def draw_series(
         columns = st.columns(CHARTS_PER_ROW, gap="medium")
         for column, label in zip(columns, labels[first:], strict=False):
             with column, st.container(key=f"small_chart_{label}", gap=None):
-                _small_chart(console, job, by_label[label], codes or {})
+                series = by_label[label]
+                _small_chart(console, job, series, codes or {})
+                if series.name not in ("", CPU, MEMORY) and not series.step:
+                    goal_button(console, job, series.name)
 
 
 def _small_chart(
@@ -166,10 +169,7 @@ def _small_chart(
         format_metric(series.median, unit),
     )
     step = f" &nbsp; :gray[{plain(series.step)}]" if series.step else ""
-    with st.container(horizontal=True, vertical_alignment="center"):
-        st.markdown(f"**{plain(series.title)}**{step}", width="stretch")
-        if series.name not in ("", CPU, MEMORY) and not series.step:
-            goal_button(console, job, series.name, bounds_words(job, series.name) or "Set goal")
+    st.markdown(f"**{plain(series.title)}**{step}")
     note = f" &nbsp;:gray[median {plain(usual)}]" if len(runs) > 1 else ""
     if series.name in ("", MEMORY):  # other metrics can have trends of their own
         digests = [codes.get(value["execution_id"], "") for value in series.values]

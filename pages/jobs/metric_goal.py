@@ -18,31 +18,32 @@ DIRECTIONS: Final = {"": "By its name", "higher": "Higher", "lower": "Lower", "n
 BOUNDS: Final = {"at_least": "At least", "at_most": "At most"}
 
 
-def stored_entry(job: types.Job, metric: str) -> dict[str, Any]:
+def _stored_entry(job: types.Job, metric: str) -> dict[str, Any]:
     """Return a metric's entry in a job's field `metrics`. The metric "" is the duration."""
     entry = job.get("metrics", {}).get(metric or DURATION, {})
     return {"expression": entry} if isinstance(entry, str) else dict(entry)
 
 
-def bounds_words(job: types.Job, metric: str) -> str:
-    """Describe a metric's bounds, or return "" if it has none."""
-    entry, unit = stored_entry(job, metric), metric_unit(metric)
+def _label(job: types.Job, metric: str) -> str:
+    entry, unit = _stored_entry(job, metric), metric_unit(metric)
     bounds = (
         f"{label.lower()} {format_metric(entry[key], unit)}"
         for key, label in BOUNDS.items()
         if key in entry
     )
-    return " and ".join(bounds)
+    is_directed = entry.get("better") in ("higher", "lower")
+    parts = [*bounds, *([f"{entry['better']} is better"] if is_directed else [])]
+    return f"Goal: {', '.join(parts)}" if parts else "Set goal"
 
 
-def goal_button(console: Console, job: types.Job, metric: str, label: str) -> None:
+def goal_button(console: Console, job: types.Job, metric: str) -> None:
     """Offer a form for a metric's direction and bounds, if the user may edit the job."""
     if not console.may("job:update", job["namespace"]):
         return
-    name, entry = metric or DURATION, stored_entry(job, metric)
+    name, entry = metric or DURATION, _stored_entry(job, metric)
     key = f"goal_{job['id']}_{name}_{job['version']}"
     with (
-        st.popover(label, icon=":material/flag:", type="tertiary", key=key),
+        st.popover(_label(job, metric), icon=":material/flag:", type="tertiary", key=key),
         st.form(f"form_{key}", border=False),
     ):
         st.markdown(f"What is good for **{plain(metric_title(metric))}**?")

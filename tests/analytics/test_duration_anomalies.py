@@ -33,7 +33,7 @@ def test_an_open_slowdown_does_not_hide_a_run_that_did_nothing() -> None:
     runs.duration_ms[-2] = 2000
     _, outlier = latest(runs, slowdown)
     assert (outlier.execution_id, outlier.state) == ("exe_178", "open")
-    assert outlier.evidence.startswith("2.0 s, usual is ")
+    assert outlier.evidence.startswith("Duration: 2.0 s, usual is ")
 
 
 def test_a_run_is_judged_against_the_level_after_a_speedup() -> None:

@@ -167,7 +167,9 @@ def test_one_slow_run_does_little_harm_but_a_very_fast_one_may_have_done_no_work
 
 def test_a_second_level_shift_has_its_own_date() -> None:
     [anomaly] = latest(np.repeat([600_000, 900_000, 3_000_000], [180, 112, 8]))
-    assert anomaly.evidence == "10.0 to 50.0 min, since 5 April; 15.0 to 50.0 min on 26 July"
+    assert (
+        anomaly.evidence == "Duration: 10.0 to 50.0 min, since 5 April; 15.0 to 50.0 min on 26 July"
+    )
 
 
 def test_a_peak_every_second_week_is_learned() -> None:

@@ -164,7 +164,7 @@ def test_demo_drift_is_reported() -> None:
     job = facts.DRIFT.name
     (anomaly,) = watch(job, demo_job_runs(job, END), END)
     assert (anomaly.detector, anomaly.state) == ("lasting_change", "open")
-    assert anomaly.evidence == "2.0 to 3.1 min, since 4 October"
+    assert anomaly.evidence == "Duration: 2.0 to 3.1 min, since 4 October"
     began = END - (facts.DAYS - facts.DRIFT_FROM_DAY) * DAY_US
     assert abs(anomaly.first_us - began) < 4 * DAY_US
     assert anomaly.value > anomaly.high, "the latest runs are not as usual"

@@ -35,6 +35,8 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "duration_ms": duration_ms,
         "lateness_ms": 1.0,
         "attempts": 1,
+        "method": "GET",
+        "status_code": 0,
         "error": "",
         "reason": "",
         "fires": 1,
