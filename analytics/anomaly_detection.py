@@ -29,7 +29,7 @@ from analytics.models.detector import (
 from analytics.models.goals import goal_of, watches_falls, watches_rises
 from analytics.models.runs import Runs
 from analytics.models.scale import is_negligible, is_reported
-from analytics.stale_metrics import DESCRIPTIONS, stale_metrics
+from analytics.stale_metrics import DESCRIPTIONS, stale_metrics, unreported_goals
 from analytics.stats.change_points import AFTER_MIN
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
@@ -106,7 +106,8 @@ def watch(
                 if _is_current(finding, still_open, now_us, replayed_since_us)
                 or _is_known(finding, still_open)
             )
-    reported = without_consequences(found, known)
+    found += unreported_goals(job_id, runs, {series.metric for series, _ in metrics}, known)
+    reported = without_consequences(found, known, runs.goals)
     # Nothing else would end the anomaly of a metric that the job no longer reports.
     latest_us = {series.metric: series.at_us.max(initial=0) for series, _ in metrics}
     successes = runs.only(runs.succeeded).series()[0] if any(old.metric for old in known) else runs

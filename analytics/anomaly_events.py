@@ -13,25 +13,39 @@ from analytics.charts.units import metric_title
 from analytics.feedback import STUCK_METRIC, is_above, is_same_episode, is_sustained
 from analytics.findings import overlaps, resolved
 from analytics.models.detector import Signal
+from analytics.models.goals import DURATION
 from analytics.models.scale import is_reported
 from engine.core.clock import DAY_US, WEEK_US
-from engine.model.finding import Finding, FindingState
+from engine.model.finding import CERTAIN_SCORE, Finding, FindingState
+from engine.model.jobs.job import MetricGoal
 
 NAMED_MAX: Final = 5
 
 
-def without_consequences(found: Sequence[Finding], known: Sequence[Finding]) -> list[Finding]:
-    """Return the anomalies to record. Each names the other measures that it stands for."""
+def without_consequences(
+    found: Sequence[Finding], known: Sequence[Finding], goals: Sequence[MetricGoal]
+) -> list[Finding]:
+    """Return the anomalies to record. Each names the other measures that it stands for.
+
+    An owner who has set a bound for a measure gets a separate anomaly when that is broken.
+    """
+    bounded = {"" if goal.name == DURATION else goal.name for goal in goals if goal.has_bound}
+
+    def breaks_bound(finding: Finding) -> bool:
+        return finding.metric in bounded and finding.score >= CERTAIN_SCORE
+
     reported = [new for new in found if any(is_same_episode(old, new) for old in known)]
     consequences: list[Finding] = []
     for finding in sorted((new for new in found if new not in reported), key=_most_telling_first):
         is_consequence = any(_follows_from(finding, other) for other in (*reported, *known))
+        is_consequence &= not breaks_bound(finding)
         (consequences if is_consequence else reported).append(finding)
     leads = []
     for finding in sorted(reported, key=found.index):
         # A metric can take two runs to be confirmed, when the duration was reported at the first.
         causes = (other for other in reported if is_reported(other.metric))
         is_replaced = finding.state is not FindingState.RESOLVED and not finding.metric
+        is_replaced &= not breaks_bound(finding)
         if is_replaced and (cause := next((c for c in causes if _follows_from(finding, c)), None)):
             leads.append(resolved(finding, f"part of the anomaly of {cause.metric}"))
         else:

@@ -182,7 +182,8 @@ def _episodes(
     is_new = (normal_runs >= RUNS_TO_RESOLVE) | (quiet_us >= _quiet_us(runs))
     if judged.onsets is not None:  # a further change during one that lasts
         onsets = judged.onsets[indexes]
-        is_new |= (np.diff(onsets) > 0) & (onsets[1:] == indexes[:-1])
+        is_further = (onsets[1:] == indexes[1:]) & (onsets[:-1] < indexes[:-1])
+        is_new |= is_further & (np.diff(indexes) == 1)
     starts = {0, *(np.flatnonzero(is_new) + 1)}
     if detector.signal is Signal.DURATION:
         # Only the first change of side counts, or an erratic job would get an anomaly for each run.
@@ -277,10 +278,14 @@ def _evidence(anomaly: Finding, runs: Runs, judged: DetectorResult, first: int, 
         f"{_subject(runs.metric, Signal(anomaly.signal))}{format_with_unit(anomaly.value, unit)}"
     )
     if anomaly.detector == OUTLIER_DETECTOR:
-        if goal.at_least is not None and anomaly.value < goal.at_least:
-            return f"{words}, should be at least {format_with_unit(goal.at_least, unit)}"
-        if goal.at_most is not None and anomaly.value > goal.at_most:
-            return f"{words}, should be at most {format_with_unit(goal.at_most, unit)}"
+        is_low = goal.at_least is not None and anomaly.value < goal.at_least
+        is_high = goal.at_most is not None and anomaly.value > goal.at_most
+        if (bound := goal.at_least if is_low else goal.at_most if is_high else None) is not None:
+            value, limit = (format_with_unit(number, unit) for number in (anomaly.value, bound))
+            if value == limit:  # they differ by less than is usually shown
+                value, limit = f"{anomaly.value:.10g}", f"{bound:.10g}"
+            side = "least" if is_low else "most"
+            return f"{_subject(runs.metric, Signal.DURATION)}{value}, should be at {side} {limit}"
         return f"{words}, {usual_words(_alike_values(judged, first, worst), unit)}"
     return f"{words}, {usual_words(np.array([anomaly.low, anomaly.high]), unit)}"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -19,6 +19,7 @@ from analytics.models.runs import Runs
 from analytics.stats.arrays import Bools
 from engine.core.ids import JobId, finding_id
 from engine.model.finding import Finding, FindingState
+from engine.model.runs.report import BUILT_IN_METRICS
 
 DESCRIPTIONS: Final = {
     MISSING_METRIC: ("Missing metric", "The job succeeds, but no longer reports this metric."),
@@ -56,6 +57,41 @@ def stale_metrics(
         has_ended = len(later) > 0 if old.detector == MISSING_METRIC else (later != old.value).any()
         if is_open and not is_found and has_ended:
             yield resolved(old)
+
+
+def unreported_goals(
+    job_id: JobId, runs: Runs, reported: Collection[str], known: Sequence[Finding]
+) -> Iterator[Finding]:
+    """Yield an anomaly for each goal whose metric the job has never reported, as after a typo."""
+    names = {goal.name for goal in runs.goals}.difference(reported, BUILT_IN_METRICS)
+    earlier = {
+        old.metric: old
+        for old in known
+        if old.detector == MISSING_METRIC and old.metric not in reported
+    }
+    for name, old in earlier.items():
+        if name not in names and old.score == 0 and old.state is not FindingState.RESOLVED:
+            yield resolved(old, "the goal was removed")
+    is_own_success = len(runs) and runs.succeeded[-1] and runs.version[-1] > 0
+    for name in sorted(names) if is_own_success else ():
+        at_us = int(runs.at_us[-1])
+        yield Finding(
+            id=finding_id(job_id, f"{MISSING_METRIC}:{name}", "goal"),
+            job_id=job_id,
+            detector=MISSING_METRIC,
+            signal=Signal.METRIC.value,
+            metric=name,
+            first_us=earlier[name].first_us if name in earlier else at_us,
+            last_us=at_us,
+            runs=1,
+            score=0.0,
+            value=0.0,
+            low=0.0,
+            high=0.0,
+            unit=metric_unit(name),
+            execution_id=str(runs.ids[-1]),
+            evidence=f"{name}: has a goal, but the job does not report it",
+        )
 
 
 def _missing(job_id: JobId, successes: Runs, metric: Runs) -> Iterator[Finding]:

@@ -127,5 +127,7 @@ def _annotations(run: RunSql, view: RunView, period: Period) -> Iterator[Annotat
             and view.statistic != "total"
         )
         factor = 1000 if unit == "s" else 1
-        expected = (low * factor, high * factor) if has_range and None not in (low, high) else None
-        yield Annotation(kind, key, text, start, end, *(expected or (None, None)), rank)
+        mark = Annotation(kind, key, text, start, end, rank=rank)
+        if has_range and None not in (low, high):
+            mark = replace(mark, low=low * factor, high=high * factor)
+        yield mark

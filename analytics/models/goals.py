@@ -50,12 +50,15 @@ def usual_direction(name: str) -> Better:
 
     >>> [usual_direction(name).value for name in ("val/AUC", "rowsRejected", "rows", "non_null")]
     ['higher', 'lower', 'neither', 'neither']
+    >>> usual_direction("test_neg_log_loss").value
+    'higher'
     """
     words = set(re.findall(r"[a-z\d]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower()))
     is_lower, is_higher = bool(words & _LOWER_IS_BETTER), bool(words & _HIGHER_IS_BETTER)
     if is_lower == is_higher or words & {"no", "non", "not", "without"}:
         return Better.NEITHER
-    return Better.LOWER if is_lower else Better.HIGHER
+    # scikit-learn negates its errors, so that a higher score is always better.
+    return Better.LOWER if is_lower and "neg" not in words else Better.HIGHER
 
 
 def watches_falls(goal: MetricGoal) -> bool:

@@ -1,21 +1,26 @@
-"""Decides when a metric's zeros and repeated values are unusual. It looks only at earlier runs."""
+"""Decides from earlier runs when a metric's zeros, repeats and restarts are unusual."""
 
 from __future__ import annotations
 
 from typing import Final
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from analytics.models.frequency import SHORT_HISTORY_RUNS, is_infrequent, runs_per_day
+from analytics.models.holidays import is_christmas
 from analytics.models.runs import Runs
 from analytics.models.usual import nearest_runs
 from analytics.stats.arrays import Bools, Floats, Ints
 from analytics.stats.hours import local_times
-from analytics.stats.windows import streak_lengths
+from analytics.stats.windows import rolling_quantile, streak_lengths
 from engine.core.clock import DAY_US, HOUR_US, WEEK_US
 
 WINDOW: Final = 100
-OFTEN: Final = 0.03
+PERIODS: Final = 6
+HABIT_SHARE: Final = 0.5
+"""What happened at this time in that share of the earlier weeks or days is a habit."""
+OFTEN: Final = 0.08
 """A metric is often zero if it dropped to zero in this share of the earlier runs."""
 FIRST_RUNS: Final = 10
 """After this many runs, a single drop is not often."""
@@ -24,9 +29,16 @@ LONG_STREAK_RATIO: Final = 3
 """A streak of zeros is long beyond that many runs, and this multiple of the longest earlier one."""
 MISSING_EVENTS_MIN: Final = 10
 """Zeros of a count are no chance once so many events were expected."""
-STEADY_DEVIATIONS: Final = 4
-"""A count that stays this many standard deviations above zero, such as one file, is not random."""
-_LARGE_COUNT: Final = 1e4
+SPARSE_SHARE: Final = 0.75
+SPARSE_RUNS_MIN: Final = 14
+SPARSE_QUANTILE: Final = 0.65
+SPARSE_RATIO: Final = 3.0
+"""A metric that is mostly zero may reach this multiple of the values that it has in many weeks."""
+ROUNDING_ERROR_MAX: Final = 1e-9
+COUNTER_RUNS_MIN: Final = 6
+RESTART_DAYS: Final = 4
+RESTART_STEPS: Final = 4
+"""A total restarts if it falls to a few of its steps, on one of the first days of a month."""
 SMALL_COUNT_MAX: Final = 20
 SMALL_COUNT_CHANCE: Final = 0.3
 """A count that small repeats with at least this chance, even if a short history hides that."""
@@ -34,33 +46,70 @@ REPEAT_CHANCE_MAX: Final = 3e-3
 """A metric has stopped moving if it repeats a value for longer than it would about once a year."""
 
 
-def unusual_zeros(runs: Runs) -> Bools:
-    """Return the zeros that are neither a habit of the metric nor chance."""
-    is_zero: Bools = runs.duration_ms == 0
-    if not is_zero.any():
-        return is_zero
-    is_weekly = _recurs(runs, is_zero, WEEK_US)
-    return is_zero & ~is_weekly & ~is_often_zero(runs) & ~_chance_zeros(runs.duration_ms)
+def unusual_zeros(runs: Runs, events: Floats) -> Bools:
+    """Return the zeros that are neither a habit of the metric nor chance.
 
-
-def is_mostly_zero(values: Floats) -> Bools:
-    """Return the runs before which a metric was zero at least half of the time."""
-    return 2 * _sum_before(values == 0) >= np.minimum(np.arange(len(values)), WINDOW)
-
-
-def is_often_zero(runs: Runs) -> Bools:
-    """Return the runs at which a metric counts as often zero, apart from its zeros of every week.
-
-    A streak of zeros is judged by the runs before it, so an outage never becomes a habit.
+    A streak of zeros is judged by the runs before it, so an outage never becomes a habit. `events`
+    has each run's expected count of random events, and is infinite for other metrics.
     """
-    is_zero, indexes = runs.duration_ms == 0, np.arange(len(runs))
+    is_zero = runs.duration_ms == 0
     starts, lengths = _streak_starts(is_zero), streak_lengths(is_zero)
-    is_drop = (lengths == 1) & ~_recurs(runs, is_zero, WEEK_US)
-    seen = np.minimum(indexes, WINDOW)
+    shares = _share_at_this_time(runs, is_zero, starts)
+    is_habit = is_zero & (shares >= HABIT_SHARE)
+    is_chance = is_zero & (events * np.maximum(1, lengths) < MISSING_EVENTS_MIN)
+    is_closed = is_christmas(local_times(runs.at_us, runs.timezone)) & is_infrequent(runs)
+    is_always = is_zero & (shares == 1)
+    is_closed &= _sum_before(is_always) > 0  # as on its weekends
+    # Weekends, and an hourly job's quiet nights, say nothing about a zero at another time.
+    is_drop = (lengths == 1) & ~is_always & (is_infrequent(runs) | ~(is_habit | is_chance))
+    seen = np.minimum(np.arange(len(runs)), WINDOW)
     is_often = _sum_before(is_drop) >= np.maximum(OFTEN * seen, np.where(seen > FIRST_RUNS, 2, 1))
     longest = np.append(0, np.maximum.accumulate(lengths))[starts]
     is_long = lengths > np.maximum(LONG_STREAK_RUNS, LONG_STREAK_RATIO * longest)
-    return np.asarray(is_mostly_zero(runs.duration_ms)[starts] | (is_often[starts] & ~is_long))
+    is_excused = is_habit | is_chance | is_closed | (is_often[starts] & ~is_long)
+    return np.asarray(is_zero & ~is_excused)
+
+
+def sparse_limits(runs: Runs, is_outage: Bools, difference_min: float, hold_us: int) -> Floats:
+    """Return the largest normal value of each run at which a metric is mostly zero, or else NaN.
+
+    A streak of other values is judged by the runs before it, until a user accepts it or it has
+    lasted for `hold_us`. Its first run must reach `difference_min`.
+    """
+    values = runs.duration_ms
+    earlier = np.append(0, streak_lengths(values != 0)[:-1])
+    starts = np.arange(len(values)) - earlier
+    is_sparse = _share_at_this_time(runs, values == 0, starts) >= SPARSE_SHARE
+    # The end of an outage is no anomaly.
+    outages = np.cumsum(is_outage)
+    before = np.maximum(0, starts - 1)
+    is_sparse &= outages == np.append(0, outages)[_streak_starts(values == 0)[before]]
+    is_sparse &= runs.at_us - runs.at_us[starts] <= hold_us
+    for accepted_us in runs.accepted_us:
+        is_sparse &= (accepted_us < runs.at_us[starts]) | (accepted_us >= runs.at_us)
+    peaks = sliding_window_view(np.pad(values, (6, 0)), 7).max(axis=1)
+    with np.errstate(over="ignore"):  # a job may report the largest number there is
+        usual = SPARSE_RATIO * rolling_quantile(peaks, WINDOW, SPARSE_RUNS_MIN, SPARSE_QUANTILE)
+    least = np.maximum(ROUNDING_ERROR_MAX, np.where(earlier > 0, 0, difference_min))
+    return np.where(is_sparse, np.maximum(usual[starts], least), np.nan)
+
+
+def has_restarted(runs: Runs) -> Bools:
+    """Return the runs since a total, such as the month's revenue so far, first started again.
+
+    Such a total has no level from which it could stray.
+    """
+    values, steps = runs.duration_ms, np.diff(runs.duration_ms, prepend=runs.duration_ms[:1])
+    rises = np.append(0, streak_lengths(steps >= 0)[:-1])
+    rise_us = runs.at_us - runs.at_us[np.arange(len(runs)) - rises]
+    follows_rise = (rises > COUNTER_RUNS_MIN) & (rise_us >= WEEK_US)
+    days = local_times(runs.at_us, runs.timezone).astype("datetime64[us]").astype("datetime64[D]")
+    is_early = (days - days.astype("datetime64[M]")).astype(int) < RESTART_DAYS
+    is_candidate = follows_rise & is_early & (steps < 0) & (values > 0)
+    for index in np.flatnonzero(is_candidate):
+        if values[index] <= RESTART_STEPS * steps[max(0, index - WINDOW) : index].max():
+            return np.arange(len(runs)) >= index
+    return np.zeros(len(runs), np.bool_)
 
 
 def repeats(values: Floats) -> Bools:
@@ -73,10 +122,8 @@ def unusual_repeats(runs: Runs) -> Bools:
     is_repeat = repeats(runs.duration_ms)
     if not is_repeat.any():
         return is_repeat
-    is_habit = _recurs(runs, is_repeat, WEEK_US)
-    if not is_infrequent(runs):  # a source that does nothing at night
-        is_habit |= _recurs(runs, is_repeat, DAY_US)
     starts, lengths = _streak_starts(is_repeat), streak_lengths(is_repeat)
+    is_habit = is_repeat & (_share_at_this_time(runs, is_repeat, starts) >= HABIT_SHARE)
     has_moved = ~is_repeat & (runs.duration_ms != 0)
     repeated, moved = _sum_before(is_repeat & ~is_habit)[starts], _sum_before(has_moved)[starts]
     chance = (repeated + 0.5) / (repeated + moved + 1)
@@ -86,32 +133,22 @@ def unusual_repeats(runs: Runs) -> Bools:
     return np.asarray(is_repeat & ~is_habit & is_improbable & (moved >= SHORT_HISTORY_RUNS))
 
 
-def _recurs(runs: Runs, flags: Bools, period_us: int) -> Bools:
-    """Return the flags that were also set one and two periods earlier, before their own streak."""
-    starts, recurs = _streak_starts(flags), flags.copy()
-    local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
-    for periods in (1, 2):
-        then_us = local_us - periods * period_us
-        then, has_run = nearest_runs(local_us, then_us, HOUR_US)
-        is_before_history = (periods > 1) & (then_us < local_us[:1] - HOUR_US)
-        recurs &= (has_run & flags[then] & (then < starts)) | is_before_history
-    return recurs
+def _share_at_this_time(runs: Runs, flags: Bools, starts: Ints) -> Floats:
+    """Return how often a flag was set at each run's time of the week, before the run at `starts`.
 
-
-def _chance_zeros(values: Floats) -> Bools:
-    """Return the zeros that chance explains, because the metric is a small count that varies.
-
-    >>> _chance_zeros(np.array([3.0, 1, 5, 2, 4, 0, 0, 0, 0]))[5:].tolist()
-    [True, True, True, False]
+    Without such runs, it is the share at that time of the day, or else of all earlier runs.
     """
-    is_zero, starts = values == 0, _streak_starts(values == 0)
-    seen, bounded = np.clip(np.arange(len(values)), 1, WINDOW), np.clip(values, 0, _LARGE_COUNT)
-    mean = _sum_before(bounded) / seen
-    variance = _sum_before(bounded**2) / seen - mean**2
-    is_count = _sum_before((values != np.round(values)) | (values < 0)) == 0
-    varies = is_count & (mean**2 < STEADY_DEVIATIONS**2 * variance)
-    expected_events = mean[starts] * streak_lengths(is_zero)
-    return np.asarray(is_zero & varies[starts] & (expected_events < MISSING_EVENTS_MIN))
+    local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
+    shares = (_sum_before(flags) / np.clip(np.arange(len(runs)), 1, WINDOW))[starts]
+    for period_us in (WEEK_US,) if is_infrequent(runs) else (DAY_US, WEEK_US):
+        periods = (local_us - local_us[starts]) // period_us + np.arange(1, PERIODS + 1)[:, None]
+        then, has_run = nearest_runs(local_us, local_us - periods * period_us, HOUR_US)
+        has_run &= then < starts
+        counts = has_run.sum(axis=0)
+        shares = np.where(
+            counts, (flags[then] & has_run).sum(axis=0) / np.maximum(1, counts), shares
+        )
+    return shares
 
 
 def _streak_starts(flags: Bools) -> Ints:

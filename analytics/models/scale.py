@@ -12,7 +12,7 @@ from analytics.models.runs import Runs
 from analytics.stats.arrays import Floats
 
 FIRST_VALUES: Final = 15
-"""The values that show a metric's magnitude. Later ones must not change the verdict on these."""
+"""The values that show a metric's magnitude and sign."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,6 +23,7 @@ class Scale:
         difference_min: a smaller difference of one run is never an anomaly, whatever its ratio.
         outlier_fall, outlier_rise: the smallest ratios of an outlier to the usual value.
         level_fall, level_rise: the smallest ratios of a lasting change.
+        certain_ratio: the smallest ratio for a metric that hardly varies, such as a model's score.
         is_cost: whether the series is a duration, CPU time or memory. These are noisy on a shared
             machine, so it takes a lasting change and not two runs to show a small difference.
         step: the value below which the scale is linear.
@@ -34,6 +35,7 @@ class Scale:
     outlier_rise: float = 2.0
     level_fall: float = math.inf
     level_rise: float = 1.25
+    certain_ratio: float = 2.0
     is_cost: bool = True
     step: float = 1.0
     is_signed: bool = False
@@ -56,12 +58,21 @@ RESOURCES: Final = {
 }
 """Only their growth does harm."""
 COUNTS: Final = Scale(
-    difference_min=5, outlier_fall=1.2, outlier_rise=1.2, level_fall=1.25, is_cost=False
+    difference_min=5,
+    outlier_fall=1.2,
+    outlier_rise=1.2,
+    level_fall=1.25,
+    certain_ratio=1.1,
+    is_cost=False,
 )
 FRACTIONS: Final = Scale(
-    difference_min=0, outlier_fall=1.08, outlier_rise=1.08, level_fall=1.1, is_cost=False
+    difference_min=0,
+    outlier_fall=1.08,
+    outlier_rise=1.08,
+    level_fall=1.05,
+    certain_ratio=1.03,
+    is_cost=False,
 )
-"""These ratios only matter for a metric that hardly varies, such as a model's score."""
 
 
 def is_reported(metric: str) -> bool:
@@ -81,7 +92,7 @@ def scale_of(runs: Runs) -> Scale:
         return RESOURCES.get(runs.metric, DURATIONS)
     values = runs.duration_ms
     first = values[values != 0][:FIRST_VALUES]
-    if not len(first) or ((first > 0) & (first == np.round(first))).all():
+    if not len(first) or ((first > 0).all() and (values == np.round(values)).all()):
         return COUNTS
     size, is_signed = float(np.median(np.abs(first))), bool((first < 0).any())
     # Ratios mean nothing where values cross zero, so the scale is then linear around it.

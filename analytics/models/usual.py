@@ -50,6 +50,7 @@ class Usual(NamedTuple):
         effect: the distance from the level that this pattern gives the run.
         least, most: the usual distances from the level. They include recurring peaks.
         spread: the robust standard deviation of the earlier runs around their level and effect.
+        is_constant: whether nearly all recent runs had exactly their usual value.
     """
 
     level: Floats
@@ -57,6 +58,7 @@ class Usual(NamedTuple):
     least: Floats
     most: Floats
     spread: Floats
+    is_constant: Bools
     window: int
 
 
@@ -70,14 +72,18 @@ def find_usual(runs: Runs, values: Floats, scale: Scale) -> Usual:
         has_history = np.arange(len(runs)) >= 2 * SHORT_HISTORY_RUNS
         values = np.where(is_year_end(local_us) & has_history, np.nan, values)
     # A quick run at a job's slowest hour is no news, so peaks describe a cost's whole pattern.
-    effect = np.zeros(len(runs)) if scale.is_cost else _periodic_effects(runs, local_us, values)
+    effect, doubt = np.zeros((2, len(runs)))
+    if not scale.is_cost:
+        effect, doubt = _periodic_effects(runs, local_us, values)
     plain = values - effect
     level = rolling_quantile(plain, window, 1)
     spread = _spread(np.abs(plain - level), effect, runs_min - 1)
     peak_min = np.maximum(PEAK_SPREADS * spread, math.log(scale.outlier_rise))
     peak_min = np.fmin(peak_min, math.log(PEAK_RATIO))
-    least, most = _recurring_peaks(runs, local_us, plain, level, peak_min)
-    return Usual(level, effect, effect + least - level, effect + most - level, spread, window)
+    least, most = _recurring_peaks(runs, local_us, plain, level, peak_min, scale)
+    least, most = least - level + np.minimum(0, doubt), most - level + np.maximum(0, doubt)
+    is_constant = rolling_quantile(np.abs(plain - level), 2 * window, runs_min - 1, 0.9) == 0
+    return Usual(level, effect, effect + least, effect + most, spread, is_constant, window)
 
 
 def is_year_end(local_us: Ints) -> Bools:
@@ -102,9 +108,13 @@ def nearest_runs(
     return nearest, np.abs(local_us[nearest] - positions_us) <= tolerance_us
 
 
-def _periodic_effects(runs: Runs, local_us: Ints, values: Floats) -> Floats:
-    """Return how far earlier runs at each run's time of day and weekday were from their level."""
-    effects, gap_us = np.zeros(len(runs)), max(1.0, usual_gap_us(runs))
+def _periodic_effects(runs: Runs, local_us: Ints, values: Floats) -> tuple[Floats, Floats]:
+    """Return how far earlier runs at each run's time of day and weekday were from their level.
+
+    One or two earlier runs may have been exceptions, such as a first, full load. The second result
+    is then the other distance that is plausible, counted from the first.
+    """
+    (effects, doubts), gap_us = np.zeros((2, len(runs))), max(1.0, usual_gap_us(runs))
     rest, columns = values, np.arange(len(runs))
     for period_us in (DAY_US, 7 * DAY_US):
         if 2 * gap_us > period_us or np.ptp(local_us) < period_us:
@@ -117,12 +127,16 @@ def _periodic_effects(runs: Runs, local_us: Ints, values: Floats) -> Floats:
         earlier = np.sort(np.where(has_run, rest[nearest] - around, np.nan), axis=0)  # NaN is last
         count = np.isfinite(earlier).sum(axis=0)
         effect = (earlier[(count - 1) // 2, columns] + earlier[count // 2, columns]) / 2
+        first, second = earlier[0], np.where(count > 1, earlier[1], 0)
+        is_nearer = (np.abs(first) < np.abs(second)) | (count == 1)
+        effect = np.where(count > 2, effect, np.where(is_nearer, first, second))
+        doubts += np.nan_to_num(np.where(count > 2, 0, first + second - 2 * effect))
         rest, effects = rest - effect, effects + np.nan_to_num(effect)
-    return effects
+    return effects, doubts
 
 
 def _recurring_peaks(
-    runs: Runs, local_us: Ints, values: Floats, level: Floats, peak_min: Floats
+    runs: Runs, local_us: Ints, values: Floats, level: Floats, peak_min: Floats, scale: Scale
 ) -> tuple[Floats, Floats]:
     """Return the lowest and highest value that is usual at each run's calendar position.
 
@@ -130,7 +144,7 @@ def _recurring_peaks(
     """
     least = most = level
     is_ordinary = np.abs(values - level) <= peak_min
-    for positions_us, tolerance_us, needed in _calendar_positions(runs, local_us):
+    for positions_us, tolerance_us, needed in _calendar_positions(runs, local_us, scale):
         nearest, has_run = nearest_runs(local_us, positions_us, tolerance_us)
         # Months ago the level may have been different, so such a run must have stood out then.
         has_run &= ~is_ordinary[nearest] | (local_us - positions_us < 28 * DAY_US)
@@ -144,7 +158,9 @@ def _recurring_peaks(
     return least, most
 
 
-def _calendar_positions(runs: Runs, local_us: Ints) -> Iterator[tuple[Ints, int, int]]:
+def _calendar_positions(
+    runs: Runs, local_us: Ints, scale: Scale
+) -> Iterator[tuple[Ints, int, int]]:
     """Yield each pattern's earlier local times, its tolerance, and how many times must agree.
 
     The times have one column per run.
@@ -159,4 +175,8 @@ def _calendar_positions(runs: Runs, local_us: Ints) -> Iterator[tuple[Ints, int,
     # All months must agree, because two of them often have that day on a slow weekend.
     yield np.where(same_days_us < starts_us[:-1], same_days_us, -DAY_US), TOLERANCE_US, MONTHS
     month_ends_us = starts_us[:-1] - DAY_US + local_us % DAY_US
-    yield np.where(is_month_end(runs.at_us, runs.timezone), month_ends_us, -DAY_US), TOLERANCE_US, 2
+    month_ends_us = np.where(is_month_end(runs.at_us, runs.timezone), month_ends_us, -DAY_US)
+    yield month_ends_us, TOLERANCE_US, 2
+    if not scale.is_cost:  # so many businesses close their month that one example is enough
+        yield month_ends_us, TOLERANCE_US, 1
+        yield np.where(local_us - starts_us[0] < DAY_US, same_days_us, -DAY_US), TOLERANCE_US, 1

@@ -18,6 +18,8 @@ from engine.core.ids import ExecutionId, Instant, JobId
 
 CERTAIN_SCORE: Final = 10.0
 """The score of an unusual zero, and of a value beyond the bound that its job's owner has set."""
+DELETED_IMPORT_NOTE: Final = "its import was deleted"
+"""Marks the last record of an anomaly whose runs are gone, which detection must disregard."""
 
 
 class FindingState(StrEnum):

@@ -97,7 +97,7 @@ def test_a_zero_after_a_smaller_drop_is_a_new_anomaly() -> None:
         np.cumsum(noisy(1000)),
         np.cumsum(noisy(1000) * (NIGHTS % 7 < 5)),
         noisy(50) * (np.random.default_rng(2).random(len(NIGHTS)) < 0.6),
-        noisy(500) * (NIGHTS % 12 == 11),
+        noisy(500) * (NIGHTS % 9 == 8),
         noisy(1000) * (NIGHTS % 7 < 5),
         noisy(np.where(NIGHTS % 7 < 5, 1000, 100)),
         np.random.default_rng(3).normal(0, 10, len(NIGHTS)),
@@ -122,10 +122,10 @@ def test_a_zero_on_a_weekday_is_found_although_weekends_are_zero() -> None:
     assert anomaly.runs == 1
 
 
-def test_a_halving_that_looks_like_a_weekend_is_found_at_its_third_run() -> None:
+def test_a_halving_that_looks_like_a_weekend_is_found_at_its_second_run() -> None:
     rows = noisy(np.where(NIGHTS % 7 < 5, 1000, 400) / np.where(NIGHTS < 112, 1, 2))
     assert latest(rows=rows[:113]) == []
-    assert [anomaly.metric for anomaly in latest(rows=rows[:115])] == ["rows"]
+    assert [anomaly.metric for anomaly in latest(rows=rows[:114])] == ["rows"]
 
 
 def test_metrics_that_drop_together_are_one_anomaly_and_a_zero_comes_first() -> None:
@@ -322,3 +322,59 @@ def harmless_histories():
 @pytest.mark.parametrize("name", harmless_histories())
 def test_a_harmless_change_raises_no_anomaly(name):
     assert ever(np.round(harmless_histories()[name])) == []
+
+
+def test_a_metric_that_hardly_varies_needs_only_a_small_change():
+    assert latest(auc=np.append(steady(0.91, 60, 0.003), [0.85, 0.85]))
+    assert latest(files=[12] * 60 + [6])
+    assert latest(completeness=[1.0] * 60 + [0.3])
+    assert not latest(shops=[40] * 60 + [41] * 5)
+
+
+def test_a_partial_load_is_no_holiday():
+    rows = steady(10_000, 66) * np.where(np.arange(66) % 7 < 5, 1, 0.05)
+    rows[-1] /= 10
+    assert latest(rows=np.round(rows))
+
+
+@pytest.mark.parametrize(("name", "usual", "wrong"), [("rows", 10_000, 0), ("rejected", 0, 5000)])
+def test_a_problem_of_every_month_never_becomes_a_habit(name, usual, wrong):
+    values = np.where(np.isin(NIGHTS, (30, 55, 90, 119)), wrong, noisy(usual))
+    assert [anomaly.value for anomaly in latest(**{name: values})] == [wrong]
+
+
+@pytest.mark.parametrize("night_rows", [0, 0.7, 50])
+@pytest.mark.parametrize("factor", [0, 0.15])
+def test_quiet_nights_do_not_hide_a_bad_day(night_rows, factor):
+    hours = np.arange(24 * 40 + 14) % 24
+    rows = np.random.default_rng(1).poisson(np.where((hours > 6) & (hours < 20), 500, night_rows))
+    rows[-5:] = rows[-5:] * factor
+    assert [anomaly.runs for anomaly in latest(rows=rows, gap_us=HOUR_US)] == [5]
+
+
+def test_a_first_full_load_is_no_weekly_pattern():
+    assert ever([5e6, *steady(10_000, 20)]) == []
+
+
+def test_a_total_of_the_month_so_far_may_start_again():
+    months = series(NIGHTS).at_us.astype("datetime64[us]").astype("datetime64[M]")
+    totals = [np.cumsum(noisy(10_000)[months == month]) for month in np.unique(months)]
+    assert ever(np.concatenate(totals)) == []
+
+
+def test_a_metric_that_keeps_getting_worse_is_one_anomaly():
+    rows = noisy(1000) * np.minimum(1, 0.97 ** (NIGHTS - 70)) * np.where(NIGHTS < 70, 1, 0.6)
+    assert len(ever(np.round(rows))) == 1
+
+
+def test_a_broken_bound_is_named_beside_another_anomaly():
+    goals = [MetricGoal(name="auc", at_least=0.8)]
+    found = latest(refunds=[100] * 30 + [0], auc=[0.9] * 30 + [0.7996], goals=goals)
+    assert "auc: 0.7996, should be at least 0.8" in [anomaly.evidence for anomaly in found]
+
+
+def test_a_goal_for_a_metric_that_is_never_reported_is_an_anomaly_until_it_is_corrected():
+    [anomaly] = latest(auc=[0.9], goals=[MetricGoal(name="AUC", at_least=0.8)])
+    assert anomaly.evidence == "AUC: has a goal, but the job does not report it"
+    [ended] = latest(auc=[0.9] * 2, known=[anomaly], goals=[MetricGoal(name="auc", at_least=0.8)])
+    assert (ended.id, ended.state) == (anomaly.id, FindingState.RESOLVED)

@@ -14,8 +14,9 @@ from analytics.charts.units import metric_unit
 from analytics.models.baseline import HOURS_MAX, Baseline, find_baseline
 from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_change, format_local_day
+from analytics.models.frequency import is_infrequent
 from analytics.models.goals import goal_of, watches_falls, watches_rises
-from analytics.models.metric_habits import is_often_zero
+from analytics.models.metric_habits import has_restarted
 from analytics.models.runs import Runs
 from analytics.models.scale import Scale, scale_of
 from analytics.models.usual import is_year_end
@@ -32,7 +33,7 @@ from analytics.stats.level import BEFORE_MAX, trimmed_mean
 from analytics.stats.onset import onset
 from analytics.stats.seasonality import seasonal_effects
 from analytics.stats.windows import MAD_TO_DEVIATION, rolling_median
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, WEEK_US
 from engine.model.jobs.job import Better
 
 RECOVERED: Final = 0.5
@@ -41,7 +42,8 @@ GRADUAL_MIN: Final = 5
 """A change is gradual if a slope that begins this many values before its shift fits better."""
 EARLIER_STEPS_MIN: Final = 1 / 3
 """Smaller shifts before a large one belong to its change if they make up this fraction of it."""
-GRADUAL_DEVIATIONS: Final = 12.0
+ZERO_SHARE_MAX: Final = 1 / 3
+GRADUAL_DEVIATIONS: Final = 10.0
 GRADUAL_RATIO_MAX: Final = 2.0
 """A metric's level may drift by that many deviations of a single run, up to this ratio."""
 GROWTH_RATIO: Final = 100.0
@@ -93,7 +95,9 @@ class LastingChange:
         if all(change.end < len(baseline.at_us) for change in changes):
             changes += _drift(baseline, changes[-1].end if changes else 0, scale)
         for change in changes:
-            if not _matters(change, runs, scale):
+            if not (
+                _matters(change, runs, scale) and _shows_in_weeks(change, baseline, runs, scale)
+            ):
                 continue
             anomaly = _describe(change, baseline, runs, scale)
             anomalies.append(anomaly)
@@ -133,7 +137,7 @@ class _Change:
 
 def _can_shift(runs: Runs, scale: Scale) -> bool:
     """Return whether a metric with zeros or negative values has a level at all."""
-    return not scale.is_signed and not is_often_zero(runs)[-1]
+    return not scale.is_signed and bool(np.mean(runs.duration_ms == 0) < ZERO_SHARE_MAX)
 
 
 def _with_own_ratios(scale: Scale, baseline: Baseline, runs: Runs) -> Scale:
@@ -150,8 +154,24 @@ def _with_own_ratios(scale: Scale, baseline: Baseline, runs: Runs) -> Scale:
 def _matters(change: _Change, runs: Runs, scale: Scale) -> bool:
     """Return whether a change is no good news, and for a metric, more than a tiny amount."""
     before, after = scale.from_log(np.array([change.normal, change.levels[change.end - 1]]))
+    if not scale.is_cost and has_restarted(runs)[-1]:
+        return False
     is_watched = watches_rises(goal_of(runs)) if after > before else watches_falls(goal_of(runs))
     return is_watched and (not runs.metric or bool(abs(after - before) >= scale.difference_min))
+
+
+def _shows_in_weeks(change: _Change, baseline: Baseline, runs: Runs, scale: Scale) -> bool:
+    """Return whether whole weeks of a frequent metric differ too.
+
+    The pattern of a metric with very quiet nights cannot be removed exactly.
+    """
+    if scale.is_cost or is_infrequent(runs):
+        return True
+    before, after = (
+        runs.duration_ms[(end_us - WEEK_US < runs.at_us) & (runs.at_us <= end_us)].mean()
+        for end_us in baseline.at_us[[change.onset, change.end - 1]]
+    )
+    return bool(_score(np.log(after / before), scale) >= RECOVERED)
 
 
 def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:

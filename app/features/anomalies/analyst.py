@@ -39,14 +39,14 @@ from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.findings import RecordFindings
-from engine.state.messages.imports import ExecutionsImported, WorkflowRunsImported
+from engine.state.messages.imports import ExecutionsImported, ImportDeleted, WorkflowRunsImported
 from engine.state.messages.time import TimeSetBack
 from engine.state.rules.findings import ANOMALY_RETENTION_US, FINDINGS_MAX
 
 WORKER_FUNCTION: Final = "app.features.anomalies.analyst_worker:look"
 IMPORT_EVENTS: Final = frozenset({ExecutionsImported, WorkflowRunsImported})
 RUN_END_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, *IMPORT_EVENTS})
-REWRITING_EVENTS: Final = frozenset({PersonErased, TimeSetBack})
+REWRITING_EVENTS: Final = frozenset({ImportDeleted, PersonErased, TimeSetBack})
 """These change stored runs, so the subprocess is restarted to drop the copies that it caches."""
 FIRST_AFTER_S: Final = 5.0
 ROUND_S_MAX: Final = 600.0
@@ -59,6 +59,7 @@ PAST_FINDINGS_MAX: Final = FINDINGS_MAX // 2
 IDLE_US: Final = 900_000_000
 """With many jobs, the subprocess (about 250 MiB) is stopped if no run finishes for this long."""
 EXPORT_WAIT_S: Final = 5.0
+DELETION_WAITS_MAX: Final = 24
 FEW_JOBS_MAX: Final = 250
 """With more jobs, reading all their runs again would cost more than keeping the subprocess."""
 WATCH_US: Final = 300_000_000
@@ -75,6 +76,7 @@ class AnomalyMonitor:
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two rounds, in microseconds.
         wait_for_export: has a log entry exported, and returns False on timeout; called in a thread.
+        wait_for_deletion: the same, for a log entry that deletes imported runs.
     """
 
     def __init__(
@@ -86,19 +88,21 @@ class AnomalyMonitor:
         export_dir: Path,
         interval_us: int,
         wait_for_export: Callable[[int, float], bool] = lambda _index, _timeout_s: True,
+        wait_for_deletion: Callable[[int, float], bool] = lambda _index, _timeout_s: True,
     ):
         self._node = node
         self._store = store
         self._clock = clock
         self._export_dir = export_dir
         self._wait_for_export = wait_for_export
+        self._wait_for_deletion = wait_for_deletion
         self._interval_s = interval_us / 1e6
         self._proposed: dict[str, Finding] = {}
         self._job_counts: Counter[str] = Counter()
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
-        self._imported_index = self._last_run_index = 0
+        self._imported_index = self._deletion_index = self._last_run_index = 0
         self._has_added_detectors = self._has_new_runs = True
         self._watch_until_us = self._job_changes = 0
 
@@ -108,6 +112,8 @@ class AnomalyMonitor:
             self._last_run_index, self._has_new_runs = committed.index, True
         if not IMPORT_EVENTS.isdisjoint(committed.event_types):
             self._imported_index = committed.index
+        if ImportDeleted in committed.event_types:
+            self._deletion_index = committed.index
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
             self._is_cache_stale = True
 
@@ -129,6 +135,7 @@ class AnomalyMonitor:
             if not self._is_watching():
                 continue
             try:
+                await self._await_deletion()
                 await self._begin_round()
                 index, _ = await asyncio.to_thread(export_progress, self._export_dir)
                 if not await asyncio.to_thread(self._is_worth_a_round):
@@ -146,6 +153,18 @@ class AnomalyMonitor:
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError, duckdb.Error) as error:
                 self._record_failure()
                 log.warning("anomaly detection round failed", error=describe_error(error))
+
+    async def _await_deletion(self) -> None:
+        """Wait for the deletion of an import, whose anomalies would otherwise be found again."""
+        if not (index := self._deletion_index):
+            return
+        for _ in range(DELETION_WAITS_MAX):  # in parts, because a thread cannot be cancelled
+            if await asyncio.to_thread(self._wait_for_deletion, index, EXPORT_WAIT_S):
+                break
+        else:
+            log.warning("anomaly detection resumes before an import is deleted", index=index)
+        if self._deletion_index == index:
+            self._deletion_index = 0
 
     def _is_worth_a_round(self) -> bool:
         # An owner's bound applies from a job's first run.

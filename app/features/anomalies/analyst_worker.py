@@ -32,7 +32,7 @@ from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest, JobDirector
 from engine.core.clock import DAY_US, HOUR_US, Clock, SystemClock
 from engine.core.ids import Instant, JobId, finding_id
 from engine.history.export.reader import SegmentReader
-from engine.model.finding import Finding, FindingState
+from engine.model.finding import DELETED_IMPORT_NOTE, Finding, FindingState
 from engine.model.jobs.job import Sensitivity
 from engine.model.workflows.workflow import workflow_id
 
@@ -113,7 +113,11 @@ class AnomalyScanner:
         if not self._waiting and not self._imports.is_pending():
             return
         shared = self._shared_failures(request.now_us)
-        recorded = [old for old in self._reader.findings() if old.detector != TABLE_CHANGE]
+        recorded = [
+            old
+            for old in self._reader.findings()
+            if old.detector != TABLE_CHANGE and old.note != DELETED_IMPORT_NOTE
+        ]
         known, gaps = by_job(recorded), []
         for jobs in take_job_batches(self._waiting, self._cache.run_counts, SystemClock()):
             self._examined.update(jobs)

@@ -14,6 +14,7 @@ def anomaly_monitor(node: NodeContext) -> AnomalyMonitor:
         export_dir=node.export_dir,
         interval_us=node.config.analytics.interval_us,
         wait_for_export=node.history.wait_for_export,
+        wait_for_deletion=node.history.wait_for_request,
     )
     node.replication.replica.subscribe(monitor.on_committed, contain_errors=True)
     return monitor
