@@ -53,7 +53,7 @@ def test_projected_entries_can_be_read_back(open_history: Open) -> None:
     assert history.wait_for(12, 120)
     assert history.watermark == 12
     assert history.lag == 0
-    assert history.rows == 36
+    assert history.rows == 37
     assert history.lag == 0
     assert not history.wait_for(13, 0.01)
 
@@ -70,7 +70,7 @@ def test_an_entry_at_or_below_the_watermark_is_skipped(open_history: Open) -> No
     assert history.watermark == 12
     for entry in story():
         history.project(entry)
-    assert history.rows == 36
+    assert history.rows == 37
     assert content_hash(history, 12) == before
 
 
@@ -270,7 +270,7 @@ def test_a_corrupt_file_is_quarantined_and_the_history_starts_empty(
     for entry in story():
         history.project(entry)
     assert history.wait_for(12, 120)
-    assert history.rows == 36
+    assert history.rows == 37
 
 
 @pytest.mark.slow

@@ -34,6 +34,7 @@ from tests.kit.lazy_history import migrated
 
 EXEMPT = {
     "job_versions": "grows only when users change jobs; rollbacks and legal holds read it",
+    "version_origins": "at most one row per job version, and those are never deleted",
     "resource_versions": "grows only when users change resources",
     "audit": "its signed hash tree would show a removed record as tampering",
     "audit_blocks": "the hash tree of the audit",

@@ -3,7 +3,7 @@
 from app.feature import Feature, Routes
 
 FEATURE = Feature(
-    requires=("sql",),
+    requires=("files", "sql"),
     routes=(Routes("api:router", under=("/api/v1/explore",)),),
     pages=("calendar", "explore"),
 )
