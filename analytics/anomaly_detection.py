@@ -175,7 +175,24 @@ def _watch_series(
         for finding in still_open
         if current_name(finding.detector) in names and not _is_known(finding, reported)
     ]
-    return reported + list(_resolve_ended(undetected, changes, runs.series()[0], hours.series()[0]))
+    main, main_hours = runs.series()[0], hours.series()[0]
+    revised = [old for old in undetected if _was_revised(old, reports, main)]
+    return [
+        *reported,
+        *(resolved(old, "a rerun or a new goal has made its runs normal") for old in revised),
+        *_resolve_ended(
+            [old for old in undetected if old not in revised], changes, main, main_hours
+        ),
+    ]
+
+
+def _was_revised(finding: Finding, reports: Sequence[Finding], runs: Runs) -> bool:
+    """Return whether a metric's anomaly is no longer found, although its runs are examined."""
+    is_outlier = is_reported(finding.metric) and finding.detector == OUTLIER_DETECTOR
+    is_examined = len(runs) < lookback_runs(OUTLIER_DETECTOR) or finding.first_us > _baseline_end(
+        runs
+    )
+    return is_outlier and is_examined and not _is_known(finding, reports)
 
 
 def _repeats(finding: Finding, sudden: Sequence[Finding]) -> bool:

@@ -134,6 +134,9 @@ def combined(members: Sequence[Finding]) -> Finding:
     jobs = by_job(members)
     count = counted(len(jobs), "job")
     evidence = f"{count} in one night, for example {lead.evidence}"
+    ongoing = by_job(member for member in members if member.state is not FindingState.RESOLVED)
+    if 0 < len(ongoing) < len(jobs):
+        evidence = f"{len(ongoing)} of {count} from one night not yet recovered: {lead.evidence}"
     if lead.signal == "failures":
         shared = (member for member in (lead, *members) if member.detector == "shared_failure")
         evidence = f"{count} failed: {next(shared, lead).evidence}"

@@ -27,7 +27,7 @@ from analytics.stats.arrays import Floats
 from analytics.stats.windows import streak_lengths
 from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant, JobId, finding_id
-from engine.model.finding import Finding, FindingState
+from engine.model.finding import CERTAIN_SCORE, Finding, FindingState
 
 Indexes = NDArray[np.int64]
 
@@ -216,6 +216,10 @@ def _next_incident(
         if judged.unit == "ms":  # this score is logarithmic, so it hides large ratios
             ratio = (1 + judged.value) / (1 + ended.value)
             is_alike &= np.where(is_above, ratio, 1 / ratio) < WORSE_FACTOR
+        if judged.onsets is not None and ended.by != ANALYST:
+            # Resolving accepts a level, but neither an empty result nor a broken bound.
+            is_wrong = goal_of(runs).has_bound | (bool(runs.metric) & (judged.value == 0))
+            is_alike &= ~(is_wrong & (judged.score >= CERTAIN_SCORE))
         continues = (is_unusual & is_alike) | np.isnan(judged.score)
     is_new = is_unusual[after:] & ~np.logical_and.accumulate(continues[after:])
     return after + int(np.argmax(is_new)) if is_new.any() else len(runs)

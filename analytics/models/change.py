@@ -29,6 +29,7 @@ from engine.model.jobs.job import MetricGoal
 
 FURTHER_RATIO_MIN: Final = 1.5
 """A sudden step by this ratio is news, even while an earlier change lasts."""
+RETURN_US: Final = 14 * DAY_US
 HOLD_US: Final = 90 * DAY_US
 """After this long, a metric's new level is the usual one."""
 
@@ -118,6 +119,11 @@ def _follow_changes(
         level[first + 1 : start + has_recovered * usual.window] = earlier
         width[first + 1 : start], onsets[first:start] = edge, onset
         is_changed[onset:start] = has_recovered
+        if not has_recovered:
+            # A user may have resolved it after fixing its cause, so the earlier level may return.
+            is_soon = runs.at_us[start:] <= runs.at_us[start - 1] + RETURN_US
+            for back in start + np.flatnonzero(is_soon & (distances[start:] <= edge))[:1]:
+                level[back : back + usual.window], is_changed[onset:back] = earlier, True
         for further in first + _further_changes(distances[first:start], side.single[onset]):
             onsets[further:start] = further
 
@@ -164,8 +170,8 @@ def _judge_bounds(result: DetectorResult, goal: MetricGoal) -> None:
     is_good = np.ones(len(result.value), dtype=np.bool_)
     if goal.at_least is not None:
         is_good &= result.value >= goal.at_least
-        result.low[:], result.high[:] = goal.at_least, np.maximum(result.high, goal.at_least)
+        result.low[:], result.high[:] = goal.at_least, np.fmax(result.high, goal.at_least)
     if goal.at_most is not None:
         is_good &= result.value <= goal.at_most
-        result.low[:], result.high[:] = np.minimum(result.low, goal.at_most), goal.at_most
+        result.low[:], result.high[:] = np.fmin(result.low, goal.at_most), goal.at_most
     result.score[:] = np.where(is_good, np.nan_to_num(result.score), CERTAIN_SCORE)

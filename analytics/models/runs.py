@@ -23,6 +23,7 @@ _ARRAYS: Final = (*("ids", "at_us", "duration_ms", "lateness_ms", "failed", "att
 _OPTIONAL_ARRAYS: Final = {
     "follows_experiment": np.bool_,
     "is_scheduled": np.bool_,
+    "is_repeat": np.bool_,
     "run_counts": np.int64,
     "failure_counts": np.int64,
 }
@@ -47,6 +48,7 @@ class Runs:
         sensitivity: the job's anomaly sensitivity, which `judge` applies.
         is_scheduled: whether the schedule started the run, and not an event or a workflow. None if
             it started all of them.
+        is_repeat: whether it is a rerun or a backfill, which only the series of metrics have.
         run_counts, failure_counts: if each element stands for an hour, the number of its runs and
             of its failed runs.
         metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
@@ -66,6 +68,7 @@ class Runs:
     follows_experiment: NDArray[np.bool_] | None = None
     sensitivity: Sensitivity = Sensitivity.NORMAL
     is_scheduled: NDArray[np.bool_] | None = None
+    is_repeat: NDArray[np.bool_] | None = None
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
     metric: str = ""
@@ -91,6 +94,19 @@ class Runs:
         quiet_us = max(_SCHEDULE_ENDED_US, 2 * int(np.diff(scheduled.at_us).max(initial=0)))
         has_ceased = self.at_us[-1] - scheduled.at_us[-1] > quiet_us
         return [others, scheduled] if has_ceased else [scheduled, others]
+
+    def with_repeats_applied(self) -> Runs:
+        """Return the first run of each fire time, with the ID and value of its latest repeat."""
+        if self.is_repeat is None or not self.is_repeat.any():
+            return self
+        runs, repeats = self.only(~self.is_repeat), self.only(self.is_repeat)
+        latest = np.maximum(0, np.searchsorted(repeats.at_us, runs.at_us, side="right") - 1)
+        is_replaced = repeats.at_us[latest] == runs.at_us
+        return replace(
+            runs,
+            ids=np.where(is_replaced, repeats.ids[latest], runs.ids),
+            duration_ms=np.where(is_replaced, repeats.duration_ms[latest], runs.duration_ms),
+        )
 
     def longest_at_each_time(self) -> Runs:
         """Return one run for each fire time. The items of a parallel step share theirs."""
@@ -183,7 +199,7 @@ def metric_pairs(
         return replace(runs, timezone=job.timezone, sensitivity=job.sensitivity, goals=job.goals)
 
     hours = {means.metric: with_settings(means) for means in hourly}
-    own = map(with_settings, series)
+    own = (with_settings(runs.with_repeats_applied()) for runs in series)
     return [(runs, hours.get(runs.metric, runs.only(slice(0)))) for runs in own]
 
 

@@ -38,7 +38,7 @@ sql: |
     ) USING (job_id)
     WHERE state = 'open' AND harm <> 'low' AND type <> 'speedup' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
       AND job_id NOT IN (SELECT job_id FROM streaks)
-    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY harm = 'high' DESC, type = 'slowdown' DESC, score DESC, id) = 1
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY harm = 'high' DESC, type = 'metric' DESC, type = 'slowdown' DESC, score DESC, id) = 1
   )
   SELECT job, problem, since, left(detail, 200) AS detail,
     format('{:,} {} action.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need')) AS summary

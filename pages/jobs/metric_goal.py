@@ -61,7 +61,9 @@ def goal_button(console: Console, job: types.Job, metric: str) -> None:
             bound: st.number_input(f"{words}{unit}", value=entry.get(bound), step=1.0, format="%g")
             for bound, words in BOUNDS.items()
         }
-        st.caption("A value beyond a bound is an anomaly, and one within it is not.")
+        st.caption(
+            "A value beyond a bound is an anomaly. If the job has a file, add the goal there."
+        )
         if not st.form_submit_button("Save", type="primary"):
             return
     changed = entry | bounds | {"better": better or None}
@@ -72,5 +74,5 @@ def goal_button(console: Console, job: types.Job, metric: str) -> None:
         lambda request: console.client.jobs.patch(
             job["id"], patch, if_match=job["version"], idempotency_key=request
         ),
-        "Saved. It applies after the job's next run.",
+        "Goal saved",
     )

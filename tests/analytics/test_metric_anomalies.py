@@ -378,3 +378,32 @@ def test_a_goal_for_a_metric_that_is_never_reported_is_an_anomaly_until_it_is_co
     assert anomaly.evidence == "AUC: has a goal, but the job does not report it"
     [ended] = latest(auc=[0.9] * 2, known=[anomaly], goals=[MetricGoal(name="auc", at_least=0.8)])
     assert (ended.id, ended.state) == (anomaly.id, FindingState.RESOLVED)
+
+
+def resolved_by_user(anomaly):
+    return replace(anomaly, state=FindingState.RESOLVED, by="ada")
+
+
+def test_after_a_fix_the_earlier_level_is_normal_and_a_relapse_is_reported():
+    rows = changed(10_000, 5_000, 7)
+    known = [resolved_by_user(*latest(rows=rows))]
+    fixed = [*rows, *steady(10_000, 3)]
+    assert {anomaly.id for anomaly in latest(rows=fixed, known=known)} == {known[0].id}
+    relapse = latest(rows=[*fixed, 5_000], known=known)[-1]
+    assert (relapse.value, relapse.runs, relapse.state) == (5_000, 1, FindingState.OPEN)
+
+
+@pytest.mark.parametrize(
+    ("value", "goals"), [(0, []), (50, [MetricGoal(name="rows", at_least=80)])]
+)
+def test_resolving_accepts_neither_a_zero_nor_a_broken_bound(value, goals):
+    rows = [100] * 30 + [value] * 2
+    known = [resolved_by_user(*latest(rows=rows, goals=goals))]
+    again = latest(rows=[*rows, value], known=known, goals=goals)[-1]
+    assert again.first_us > known[0].last_us
+
+
+def test_a_far_worse_value_is_a_new_anomaly_at_once():
+    rows = changed(10_000, 7_000, 3)
+    [first] = latest(rows=rows)
+    assert latest(rows=[*rows, 200], known=[first])[-1].first_us > first.last_us

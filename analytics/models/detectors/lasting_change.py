@@ -152,12 +152,15 @@ def _with_own_ratios(scale: Scale, baseline: Baseline, runs: Runs) -> Scale:
 
 
 def _matters(change: _Change, runs: Runs, scale: Scale) -> bool:
-    """Return whether a change is no good news, and for a metric, more than a tiny amount."""
+    """Return whether a change is no good news, and more than a tiny amount."""
     before, after = scale.from_log(np.array([change.normal, change.levels[change.end - 1]]))
     if not scale.is_cost and has_restarted(runs)[-1]:
         return False
     is_watched = watches_rises(goal_of(runs)) if after > before else watches_falls(goal_of(runs))
-    return is_watched and (not runs.metric or bool(abs(after - before) >= scale.difference_min))
+    # Many runs show a difference more clearly than one does.
+    return is_watched and bool(
+        abs(after - before) >= scale.difference_min / (1 if runs.metric else 2)
+    )
 
 
 def _shows_in_weeks(change: _Change, baseline: Baseline, runs: Runs, scale: Scale) -> bool:
@@ -167,10 +170,9 @@ def _shows_in_weeks(change: _Change, baseline: Baseline, runs: Runs, scale: Scal
     """
     if scale.is_cost or is_infrequent(runs):
         return True
-    before, after = (
-        runs.duration_ms[(end_us - WEEK_US < runs.at_us) & (runs.at_us <= end_us)].mean()
-        for end_us in baseline.at_us[[change.onset, change.end - 1]]
-    )
+    first, last = np.searchsorted(runs.at_us, baseline.at_us[[change.onset, change.end - 1]])
+    week = 1 + first - np.searchsorted(runs.at_us, runs.at_us[first] - WEEK_US)
+    before, after = (runs.duration_ms[end + 1 - week : end + 1].mean() for end in (first, last))
     return bool(_score(np.log(after / before), scale) >= RECOVERED)
 
 

@@ -101,6 +101,7 @@ class AnomalyScanner:
         Anomalies that have not changed since an earlier round may be left out.
         """
         if request.jobs is not None:
+            self._waiting |= dict.fromkeys(self._with_other_goals(request.jobs))
             self._jobs = request.jobs
         yield from self._tables.scan(request.now_us)
         with_new_runs = self._cache.update(request.now_us)
@@ -134,6 +135,12 @@ class AnomalyScanner:
         reports = list(self._shared_reports(shared, known, importing, request.now_us))
         yield from reports
         yield from self._recovered(recorded, by_job(reports), request.now_us)
+
+    def _with_other_goals(self, jobs: JobDirectory) -> list[JobId]:
+        """Return the examined jobs whose goals were edited, which may end their anomalies."""
+        before, after = self._jobs.goals, jobs.goals
+        edited = (job for job in before | after if before.get(job) != after.get(job))
+        return [job for job in edited if job in self._examined]
 
     def _namespaces(self) -> dict[JobId, str]:
         imported = self._imports.imported_jobs

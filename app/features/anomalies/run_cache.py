@@ -34,6 +34,7 @@ _NUMBERS: Final = {
     "version": np.int32,
     "follows_experiment": np.bool_,
     "is_scheduled": np.bool_,
+    "is_repeat": np.bool_,
 }
 
 
@@ -77,6 +78,7 @@ class JobHistory:
             metric=metric,
             follows_experiment=records["follows_experiment"].copy(),
             is_scheduled=records["is_scheduled"].copy(),
+            is_repeat=records["is_repeat"].copy(),
         )
 
 
@@ -173,7 +175,7 @@ class RunCache:
             history.extend(records[rows], self._runs_per_job)
 
     def _add(self, new: RunReader) -> None:
-        self._rows += new.count()
+        self._rows += (rows := new.count())
         counts = new.run_counts(self._since_us)
         for job, runs, recent, *_ in counts:
             self.run_counts[job] += runs
@@ -181,8 +183,8 @@ class RunCache:
         if any(count.recent_failures for count in counts):
             self._add_failures(new.failures(self._since_us))
         self._add_successes(counts)
-        if counts:
-            self._with_metrics |= new.jobs_with_metrics()
+        with_metrics = new.jobs_with_metrics() if rows else set()
+        self._with_metrics |= with_metrics
         self._in_experiments = new.jobs_in_experiments()
         for job in self._in_experiments:
             self._jobs.pop(job, None)
@@ -190,7 +192,7 @@ class RunCache:
             table = new.runs(cached, self._runs_per_job, scheduled_only=False)
             for job, records in _by_job(table, cached):
                 self._jobs[job].extend(records, self._runs_per_job)
-            self._add_metrics(new, cached, self._jobs)
+        self._add_metrics(new, sorted(with_metrics & self._jobs.keys()), self._jobs)
 
     def _add_failures(self, new: list[FailureRow]) -> None:
         self.failures += new
@@ -251,5 +253,6 @@ def _records(table: pa.Table) -> RunRecords:
     records = np.empty(len(runs), [("id", ids.dtype), *_NUMBERS.items()])
     records["id"] = ids
     for name in _NUMBERS:
-        records[name] = getattr(runs, name)
+        values = getattr(runs, name)
+        records[name] = False if values is None else values
     return records

@@ -28,6 +28,21 @@ class RetryPolicy(ResponseModel):
     """The factor by which the backoff grows after each failure, from 1 to 10."""
 
 
+class MetricEntry(ResponseModel):
+    """How to take a metric from each response, and which of its values are good."""
+
+    expression: NotRequired[str]
+    """A CEL expression over `response`."""
+    pattern: NotRequired[str]
+    """A regular expression with one group that matches the number."""
+    at_least: NotRequired[float]
+    """A lower value is an anomaly."""
+    at_most: NotRequired[float]
+    """A higher value is an anomaly."""
+    better: NotRequired[Literal["higher", "lower", "neither"]]
+    """The direction in which a change is no anomaly. By default, well-known names have one."""
+
+
 class Dependencies(ResponseModel):
     """The other jobs that a job's runs wait for."""
 
@@ -213,11 +228,9 @@ class JobDocument(ResponseModel):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[Annotated[str, Field(default="")]]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[Annotated[dict[str, str | dict[str, str | float]], Field(default={})]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An object
-    can also have `expression`, and can say what is good with `at_least`, `at_most` or `better`
-    (`higher`, `lower` or `neither`)."""
+    metrics: NotRequired[Annotated[dict[str, str | MetricEntry], Field(default={})]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`."""
     as_cron: NotRequired[Annotated[bool, Field(default=False)]]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy` while
     its worker is away, runs `@reboot` at that machine's boot, and may end at a guard.

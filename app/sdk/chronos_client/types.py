@@ -3316,11 +3316,9 @@ class EditedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -4875,11 +4873,9 @@ class Job(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5091,11 +5087,9 @@ class JobDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5196,7 +5190,7 @@ class JobDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
-    metrics: NotRequired[dict[str, str | dict[str, str | float] | None] | None]
+    metrics: NotRequired[dict[str, str | MetricEntry | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]
@@ -5328,11 +5322,9 @@ class JobOptions(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -5969,11 +5961,9 @@ class ListedJob(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -6255,6 +6245,21 @@ class MarkDoneRequest(TypedDict):
 
     note: str
     """Why the run is done. The audit log records it."""
+
+
+class MetricEntry(TypedDict):
+    """How to take a metric from each response, and which of its values are good."""
+
+    expression: NotRequired[str]
+    """A CEL expression over `response`."""
+    pattern: NotRequired[str]
+    """A regular expression with one group that matches the number."""
+    at_least: NotRequired[float]
+    """A lower value is an anomaly."""
+    at_most: NotRequired[float]
+    """A higher value is an anomaly."""
+    better: NotRequired[Literal["higher", "lower", "neither"]]
+    """The direction in which a change is no anomaly. By default, well-known names have one."""
 
 
 class MetricHistories(TypedDict):
@@ -12887,11 +12892,9 @@ class Workflow(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -13085,11 +13088,9 @@ class WorkflowDocument(TypedDict):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[str]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
-    metrics: NotRequired[dict[str, str | dict[str, str | float]]]
-    """Metrics to take from each response, by name. Each is a CEL expression, such as
-    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number. An
-    object can also have `expression`, and can say what is good with `at_least`, `at_most` or
-    `better` (`higher`, `lower` or `neither`).
+    metrics: NotRequired[dict[str, str | MetricEntry]]
+    """The job's metrics, by name. A text is a CEL expression that takes the number from each
+    response, such as `response.json.count`.
     """
     as_cron: NotRequired[bool]
     """Whether a command belongs to its machine: it needs no slot, follows `missed_run_policy`
@@ -13208,7 +13209,7 @@ class WorkflowDocumentPatch(TypedDict):
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
     success_condition: NotRequired[str | None]
-    metrics: NotRequired[dict[str, str | dict[str, str | float] | None] | None]
+    metrics: NotRequired[dict[str, str | MetricEntry | None] | None]
     as_cron: NotRequired[bool | None]
     mail_output: NotRequired[bool | str | None]
     separate_streams: NotRequired[bool | None]

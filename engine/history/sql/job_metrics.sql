@@ -1,24 +1,25 @@
 -- The metrics, CPU time and peak memory of the successful runs of $jobs up to $until, with the columns of
 -- `job_runs.sql` and the value as `duration_ms`. Each metric has its latest $most scheduled runs and as many others.
--- With $by_hour, a row has the mean of an hour's runs. $metric selects one metric.
+-- $metric selects one metric. With $by_hour, a row has the mean of an hour's runs. Otherwise, the reported metrics of
+-- reruns and backfills follow those of their fire time, because they replace its result.
 WITH runs AS (
     SELECT job_id, id, epoch_us(scheduled_time) AS at_us, trigger = 'schedule' AS is_scheduled, job_version,
-        cpu_ms, peak_memory_bytes
-    FROM {analyzed_runs}
+        trigger IN ('replay', 'backfill') AS is_repeat, completed_at, cpu_ms, peak_memory_bytes
+    FROM (FROM {analyzed_runs} UNION ALL FROM {all_runs} WHERE trigger IN ('replay', 'backfill') AND NOT $by_hour)
     WHERE list_contains($jobs, job_id) AND is_success AND id NOT IN (SELECT execution_id FROM injections)
         AND ($until::BIGINT IS NULL OR scheduled_time <= make_timestamp($until))
 ),
 measured AS (
     SELECT runs.*, name AS metric, value
     FROM runs JOIN (SELECT execution_id, name, value FROM run_metrics WHERE list_contains($jobs, job_id)) ON id = execution_id
-    UNION ALL SELECT *, 'cpu_ms', cpu_ms FROM runs
-    UNION ALL SELECT *, 'peak_memory_bytes', peak_memory_bytes FROM runs
+    UNION ALL SELECT *, 'cpu_ms', cpu_ms FROM runs WHERE NOT is_repeat
+    UNION ALL SELECT *, 'peak_memory_bytes', peak_memory_bytes FROM runs WHERE NOT is_repeat
 )
 SELECT
-    job_id, metric, is_scheduled, arg_min(id, at_us) AS id, min(at_us) AS at_us, avg(value) AS duration_ms,
+    job_id, metric, is_scheduled, is_repeat, arg_min(id, at_us) AS id, min(at_us) AS at_us, avg(value) AS duration_ms,
     max(job_version) AS job_version, 0.0 AS lateness_ms, false AS failed, 1 AS attempts, false AS follows_experiment
 FROM measured
 WHERE value IS NOT NULL AND ($metric::VARCHAR IS NULL OR metric = $metric)
-GROUP BY job_id, metric, is_scheduled, if($by_hour, (at_us // 3600000000)::VARCHAR, id)
+GROUP BY job_id, metric, is_scheduled, is_repeat, if($by_hour, (at_us // 3600000000)::VARCHAR, id)
 QUALIFY row_number() OVER (PARTITION BY job_id, metric, is_scheduled ORDER BY min(at_us) DESC) <= $most
-ORDER BY job_id, metric, at_us
+ORDER BY job_id, metric, at_us, min(completed_at)

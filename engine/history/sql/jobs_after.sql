@@ -1,5 +1,5 @@
--- Jobs with scheduled, event or workflow runs that ended in log entries after $after, with the newest such entry.
+-- Jobs with runs, other than manual ones, that ended in log entries after $after, with the newest such entry.
 SELECT job_id, max(raft_index)
 FROM executions
-WHERE raft_index > $after AND trigger IN ('schedule', 'event', 'workflow')
+WHERE raft_index > $after AND trigger <> 'manual'
 GROUP BY job_id

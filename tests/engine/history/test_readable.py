@@ -23,10 +23,10 @@ QUERIES = {
 }
 NOT_QUERIES = {
     *("take_back_skips", "no_executions", "no_injections", "no_run_metrics", "steps", "anomalies"),
-    "measure_changes",
+    *("measure_changes", "run_results"),
     *("work", "released_repeats"),
 }
-"""An update by the history's writer, five views of the exported files, and two fragments."""
+"""An update by the history's writer, seven views of the exported files, and two fragments."""
 TEMPORARY_TABLES = ("profile_clocks",)
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",

@@ -180,3 +180,22 @@ def test_a_cached_job_gets_an_anomaly_when_its_metric_drops_to_zero(tmp_path: Pa
     assert anomaly.evidence == "rows: 0, usual is 1,200"
     history.record([anomaly])
     assert SegmentReader(tmp_path).findings() == [anomaly]
+
+
+def test_a_rerun_replaces_the_metrics_of_its_fire_time(tmp_path: Path) -> None:
+    history, scanner = ExportedHistory(tmp_path), AnomalyScanner(tmp_path)
+
+    def report(numbers, rows, **columns):
+        runs = [run_row("calm", MONDAY_US + number * GAP_US, **columns) for number in numbers]
+        history.export("executions", runs)
+        history.index -= 1  # a run and its metrics come from one log entry
+        metrics = (run | {"execution_id": run["id"], "name": "rows", "value": rows} for run in runs)
+        history.export("run_metrics", metrics)
+        return list(scanner.round(AnomalyRequest(runs[-1]["scheduled_time"], DIRECTORY)))
+
+    assert report(range(31), 1200.0) == []
+    [anomaly] = report([30], 0.0, trigger="replay", id="exe_empty")
+    assert (anomaly.execution_id, anomaly.state) == ("exe_empty", "open")
+    history.record([anomaly])
+    [ended] = report([30], 1200.0, trigger="backfill", id="exe_repair")
+    assert (ended.id, ended.state) == (anomaly.id, "resolved")
