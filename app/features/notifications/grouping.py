@@ -255,7 +255,7 @@ class Grouper:
         # A web server that is down varies between 502, 503, 504 and no response.
         is_http = alert.job and alert.job.spec.protocol == "http"
         cause = group.outage if group.outage and is_http else group.problem
-        has_same_cause = member.identity.is_case_of(cause)
+        has_same_cause = any(map(member.identity.is_case_of, (cause, *group.former)))
         is_still_late = alert.kind is AlertKind.NOT_DONE
         return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
 

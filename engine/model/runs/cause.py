@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from engine.model.runs.cause_block import SEPARATOR, find_cause_in_text
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.runs.http_errors import response_message, status_error
-from engine.model.runs.log_text import mask
+from engine.model.runs.log_text import data_paths, mask
 from engine.model.runs.report import NO_REPORT
 from engine.model.runs.signals import killing_signal
-from engine.model.runs.vague_text import names_nothing
+from engine.model.runs.vague_text import is_progress, names_nothing
 
 if TYPE_CHECKING:
     from engine.model.runs.execution import AttemptResult
@@ -23,6 +23,13 @@ LOG_METHODS: Final = ("RUN", "PING")
 CAUSE_CHARS_MAX: Final = 300
 _PROGRAM_NAME: Final = re.compile(r"^(?:psql|pg_\w+): (?=error: )")
 """The clients of PostgreSQL report the same errors, each under its own name."""
+LOCATION_DEPTH: Final = 2
+"""How many folders of a path tell its disk or its project, as in `/mnt/feed` or `/home/ann`."""
+_FILE_ERROR: Final = re.compile(
+    r"no such file|not found|(?:does not|doesn't) exist|(?:cannot|can't) (?:cd|find)"
+    r"|permission denied",
+    re.IGNORECASE,
+)
 _PLURAL: Final = re.compile(r"(<n> [a-z]{3,})s\b")
 
 
@@ -61,6 +68,25 @@ class Cause(NamedTuple):
         return self.kind is not CauseKind.SYMPTOM
 
     @property
+    def location(self) -> str:
+        """The top folders of the file that is missing or forbidden, or "" for any other cause.
+
+        Files in different locations are missing for different reasons. Those in one location are
+        missing together if their disk is not mounted.
+
+        >>> Cause.of_line("cat: /mnt/feed/2027/orders.csv: No such file or directory").location
+        'mnt/feed'
+        """
+        paths = data_paths(self.line) if _FILE_ERROR.search(self.line) else []
+        if not paths:
+            return ""
+        *folders, name = re.split(r"[/\\]+", paths[0].strip("/"))
+        if "." not in name:  # it is probably a folder too
+            folders.append(name)
+        is_temporary = folders[:1] == ["tmp"]  # its folders have random names
+        return "/".join(map(mask, folders[: 1 if is_temporary else LOCATION_DEPTH]))
+
+    @property
     def is_false_condition(self) -> bool:
         """Whether a success condition was false, which unrelated jobs can have in common."""
         return self.kind is CauseKind.FALSE_CONDITION
@@ -75,17 +101,23 @@ def cause_of(result: AttemptResult, method: str) -> Cause:
         return cause_of_signal(signal, report.peak_memory_bytes)
     # A result that is rebuilt from the history has its error as its cause if it had no other.
     if report.cause_line and report.cause_line != error:
-        return Cause.of_line(report.cause_line)
+        return _cause_in_log(report.cause_line)
     if result.outcome is AttemptOutcome.TIMEOUT:
         return Cause.of_line(error, CauseKind.SYMPTOM)
     has_failed_by_itself = method == "PING" or (method == "RUN" and result.status_code != 0)
     if has_failed_by_itself:
         was_log_searched = report.log is not None and not report.log.missing_bytes
         block = None if was_log_searched else find_cause_in_text(result.response)
-        return Cause.of_line(block.text) if block else Cause.of_line(error, CauseKind.SYMPTOM)
+        return _cause_in_log(block.text) if block else Cause.of_line(error, CauseKind.SYMPTOM)
     if error == status_error(result.status_code) and (message := response_message(result.response)):
         return Cause.of_line(f"{error}: {message}")
     return Cause.of_line(error)
+
+
+@lru_cache(maxsize=256)
+def _cause_in_log(block: str) -> Cause:
+    is_only_progress = SEPARATOR not in block and is_progress(block)
+    return Cause.of_line(block, CauseKind.SYMPTOM if is_only_progress else None)
 
 
 def shortened(text: str) -> str:

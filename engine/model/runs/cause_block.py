@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import islice, pairwise
 from typing import Final, NamedTuple
 
 from engine.model.runs.error_lines import (
@@ -16,10 +17,12 @@ from engine.model.runs.error_lines import (
     CandidateLine,
     find_error_line,
     is_exception,
+    is_failed_child,
+    is_marked_error,
     is_trouble,
 )
 from engine.model.runs.log_text import plain_lines
-from engine.model.runs.vague_text import is_heading, names_nothing
+from engine.model.runs.vague_text import is_heading, is_progress, lacks_subject, names_nothing
 
 SEPARATOR: Final = " · "
 """Stands for a line break in a block."""
@@ -31,6 +34,8 @@ TEXT_CHARS_MAX: Final = 100_000
 CHOICES_MAX: Final = 5
 """How many lines are tried in search of a block that names something."""
 HEADING_CHARS_MAX: Final = 120
+WARNING_LINES_MAX: Final = 20
+"""The most lines from the start of a Python warning to its source line."""
 
 _TIME: Final = re.compile(
     r"\[?(?:\d{2,4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?\]?"
@@ -46,6 +51,15 @@ _STACK_FRAME: Final = re.compile(
 )
 _MENTIONS_FAILURE: Final = re.compile(r"\b(?:fail|panic)", re.IGNORECASE)
 _ROUTINE_RECORD: Final = re.compile(r"\b(?:INFO|DEBUG)\b")
+_MENTIONS_LEVEL: Final = re.compile(r"\b(?:ERROR|WARNING)\b")
+"""`INFO skipping a file` can come just before the traceback of an uncaught exception."""
+_PYTHON_WARNING: Final = re.compile(r"\.py:\d+: \w*Warning: ")
+_CARRIES_ON: Final = re.compile(
+    r"\b(?:continuing|ignor(?:ed|ing)|skipping|falling back)\b", re.IGNORECASE
+)
+"""A retry is not among these, because its exception is the cause if every attempt fails."""
+_TEST_HEADING: Final = re.compile(r"_+ (\S.*) _+")
+_FAILED_RECIPE: Final = re.compile(r"\S*make(?:\[\d+\])?: \*\*\* \[")
 _ONLY_STRUCTURE: Final = re.compile(r"\W*|\"\w+\": (?:[{\[]|null,?)")
 
 
@@ -95,20 +109,24 @@ def find_cause_block(
     """
     lines = [*_without_margins(candidates)]
     indexes = {line.number: index for index, line in enumerate(lines)}
-    eligible = {line.number: line for line in lines if line.number not in usual}
+    ignored = {*usual, *_warning_numbers(lines)}
+    eligible = {line.number: line for line in lines if line.number not in ignored}
+    assertions = {*_failed_assertion_numbers(lines)}
     vague: CauseBlock | None = None
     for _ in range(CHOICES_MAX):
-        chosen = find_error_line([CandidateLine(*line[:3]) for line in eligible.values()])
+        chosen = find_error_line([_as_candidate(line, assertions) for line in eligible.values()])
         if chosen is None:
             break
         index = indexes[chosen.number]
         if not is_trouble(chosen):  # it is only the last line that was printed
             return _last_report(lines, eligible) or vague or _block_around(lines, index)
-        if message := _message_after_recovery(lines, index, usual):
+        if chosen.number in assertions:
+            return _block_of_assertion(lines, index)
+        if message := _message_after_recovery(lines, index, ignored):
             return CauseBlock(message.number, message.content)
         block = _block_around(lines, index)
         if not names_nothing(block.text):
-            return block
+            return _with_last_message(block, lines[index], eligible.get(chosen.number - 1))
         vague = vague or block
         del eligible[chosen.number]
     return vague
@@ -122,7 +140,7 @@ def block_of_exception(type_name: str, message: str, statement: str) -> str:
     """
     first, *others = plain_lines(message.strip()) or [""]
     head = f"{type_name}: {first}" if first else type_name
-    if names_nothing(message):
+    if names_nothing(message) or lacks_subject(head[:EXAMINED_CHARS_MAX]):
         return _joined([head, *filter(None, [statement.strip()])])
     nested = find_cause_in_text(message) if _TRACEBACK_START in message else None
     if nested:  # the message quotes the exception of another process
@@ -157,6 +175,52 @@ def _without_margins(candidates: Sequence[CandidateLine]) -> Iterator[_Line]:
         yield _Line(number, text, is_stderr, bool(time), bool(margin) and not is_in_group)
 
 
+def _warning_numbers(lines: Sequence[_Line]) -> Iterator[int]:
+    """Yield the numbers of the lines that continue a Python warning, up to its source line."""
+    for index, start in enumerate(lines):
+        if not _PYTHON_WARNING.search(start.text):
+            continue
+        for line in _neighbours(start, lines[index + 1 : index + 1 + WARNING_LINES_MAX]):
+            if line.indent == start.indent + 2:
+                yield from range(start.number + 1, line.number + 1)
+                break
+            is_next_message = line.has_time or _PYTHON_WARNING.search(line.text)
+            if is_next_message or _TRACEBACK_START in line.text or is_marked_error(line.text):
+                break
+
+
+def _failed_assertion_numbers(lines: Sequence[_Line]) -> Iterator[int]:
+    """Yield the numbers of the assertions that pytest reports without the type of an exception."""
+    for previous, line in pairwise(lines):
+        if line.is_quoted and not previous.is_quoted and line.content.startswith("assert "):
+            yield line.number
+
+
+def _as_candidate(line: _Line, assertions: Collection[int]) -> CandidateLine:
+    text = f"AssertionError: {line.content}" if line.number in assertions else line.text
+    return CandidateLine(line.number, text, line.is_stderr)
+
+
+def _block_of_assertion(lines: Sequence[_Line], index: int) -> CauseBlock:
+    """Return an assertion with its test's name, because pytest prints only the compared values."""
+    headings = (_TEST_HEADING.fullmatch(line.text) for line in reversed(lines[:index]))
+    # A line of underscores and spaces separates the frames of one test.
+    names = (heading[1] for heading in headings if heading and heading[1].strip("_ "))
+    return CauseBlock(lines[index].number, _joined([*islice(names, 1), lines[index].content]))
+
+
+def _with_last_message(block: CauseBlock, main: _Line, previous: _Line | None) -> CauseBlock:
+    """Put what a program printed last before its caller's report of its exit status."""
+    is_exit_report = _FAILED_RECIPE.match(main.text) or is_failed_child(main.text)
+    if previous is None or not is_exit_report or not block.text.startswith(main.content):
+        return block
+    is_harmless = find_error_line([_as_candidate(previous, ())]) is None
+    is_vague = names_nothing(previous.text) or is_progress(previous.text)
+    if is_exception(main.text) or is_harmless or is_vague:
+        return block
+    return CauseBlock(block.number, _joined([previous.content, block.text]))
+
+
 def _message_after_recovery(
     lines: Sequence[_Line], index: int, usual: Collection[int]
 ) -> _Line | None:
@@ -165,10 +229,21 @@ def _message_after_recovery(
     if not (later and is_exception(lines[index].text)):
         return None
     *work, last = later
-    has_continued = any(_ROUTINE_RECORD.search(line.text) for line in work)
+    has_worked = any(_ROUTINE_RECORD.search(line.text) for line in work)
+    has_continued = has_worked or _is_logged_as_handled(lines, index)
     is_record = last.has_time or _ROUTINE_RECORD.search(last.text)
     is_message = not (is_record or last.indent or last.number in usual or names_nothing(last.text))
-    return last if has_continued and is_message else None
+    return last if has_continued and is_message and not is_progress(last.text) else None
+
+
+def _is_logged_as_handled(lines: Sequence[_Line], index: int) -> bool:
+    """Return whether the message before an exception's traceback says that the program goes on."""
+    above = _neighbours(lines[index], reversed(lines[:index]))
+    unindented = [*islice((line.text for line in above if not line.indent), 2)]
+    match unindented:
+        case [start, message] if start == _TRACEBACK_START:
+            return bool(_MENTIONS_LEVEL.search(message) and _CARRIES_ON.search(message))
+    return False
 
 
 def _last_report(lines: Sequence[_Line], eligible: Collection[int]) -> CauseBlock | None:
@@ -187,7 +262,7 @@ def _block_around(lines: Sequence[_Line], index: int) -> CauseBlock:
     above = [*_neighbours(main, reversed(lines[max(0, index - CONTEXT_LINES) : index]))]
     details = _essentials(_details(main, _lines_below(lines, index)))
     if is_exception(main.text):
-        if not details and names_nothing(main.text):
+        if not details and (names_nothing(main.text) or lacks_subject(main.text)):
             details = _raising_statement(above)
         block = [main, *details]
     else:

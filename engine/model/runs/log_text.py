@@ -28,6 +28,7 @@ _VARYING: Final = {
     "n": r"\d+(?:[.,]\d+)*",
 }
 _PATTERN: Final = "|".join(f"(?P<{name}>{pattern})" for name, pattern in _VARYING.items())
+_LINE_NUMBER: Final = re.compile(r":\d|: \d+:|:? line \d")
 _LEADING_TIME: Final = re.compile(r"^(?:\[?<time>\]?[ :|-]*)+")
 
 
@@ -53,6 +54,19 @@ def mask(line: str) -> str:
     """
     masked = " ".join(re.sub(_PATTERN, _placeholder, line).split())
     return _LEADING_TIME.sub("", masked) or masked
+
+
+def data_paths(line: str) -> list[str]:
+    """Return the paths in a line, except those of source code, which have a line number.
+
+    >>> data_paths("/srv/load.sh: line 3: /mnt/in/a.csv: No such file or directory")
+    ['/mnt/in/a.csv']
+    """
+    return [
+        match[0]
+        for match in re.finditer(_PATTERN, line)
+        if match.lastgroup == "path" and not _LINE_NUMBER.match(line, match.end())
+    ]
 
 
 def _placeholder(match: re.Match[str]) -> str:

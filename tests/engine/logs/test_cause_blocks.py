@@ -24,18 +24,22 @@ from tests.kit.logs import TemporaryLogs
 
 FOLDER = Path(__file__).parents[2] / "data" / "failures"
 LATER = "\ncopying\n" * 5
-KNOWN_MISSES = {"make-linker", "pytest-frames"}
+KNOWN_MISSES = {"pytest-frames"}
 EXAMPLES = {
     "assert-empty": "AssertionError · assert len(df) > 0",
     "assert-unique": "AssertionError · assert df.order_id.is_unique",
+    "continued-then-exit": "Only 12 of 40 shops delivered data",
     "dbt-not-null-test": "Failure in test not_null_stg_orders_customer_id",
     "dbt-unique-test": "Failure in test unique_stg_orders_order_id",
     "handled-then-exit": "AUC 0.61 is below the threshold 0.75",
+    "index-error": "IndexError: list index out of range · day=sys.argv[1]",
     "pandera": '"column": "amount", "check": "greater_than_or_equal_to(0)"',
     "pydantic": "for Config · learning_rate · Input should be a valid number",
+    "pytest-after-warning": "test_no_nulls · assert 14 == 0",
     "r-column": "undefined columns selected",
     "r-lm": "0 (non-NA) cases",
     "task-group": "PermissionError: token has no scope reports:read",
+    "warning-then-exit": "AUC 0.61 is below the threshold 0.8",
 }
 
 
@@ -117,12 +121,56 @@ async def test_the_number_of_failed_rows_does_not_change_a_cause():
         "AssertionError",
         "3 failed, 12 passed in 0.4s",
         "Done. PASS=2 WARN=0 ERROR=1",
+        "Bash command failed. The command returned a non-zero exit code 1.",
+        "Command exited with return code -9",
+        "Task exited with return code Negsignal.SIGKILL",
     ],
 )
 async def test_a_heading_or_a_count_is_no_cause_on_its_own(output):
     result = await checked(output)
     assert cause_of(result, "RUN").kind is CauseKind.SYMPTOM
     assert (await cause(f"cp: cannot stat 'a': No such file\n{output}")).is_explained
+
+
+@pytest.mark.parametrize(
+    ("output", "kind"),
+    [
+        ("Starting", CauseKind.SYMPTOM),
+        ("02:00:01 Loading the orders", CauseKind.SYMPTOM),
+        ("step 2: upload...", CauseKind.SYMPTOM),
+        ("Billing is down", CauseKind.REASON),
+        ("Loading failed: bad header", CauseKind.REASON),
+        ("Login incorrect", CauseKind.REASON),
+    ],
+)
+async def test_a_last_line_that_only_announces_work_is_a_symptom(output, kind):
+    found = await cause(output)
+    assert found.kind is kind
+    assert found.line in output
+    assert cause_of(result_of(status_code=0, response=output), "PING") == found
+
+
+MAKE_ERROR = "make: *** [Makefile:2: all] Error 1"
+WARNING = "/srv/a.py:2: UserWarning: old"
+REFUSED = "ConnectionRefusedError: [Errno 111] Connection refused"
+LOGGED = f'Traceback (most recent call last):\n  File "a.py", line 1\n    f()\n{REFUSED}'
+
+
+@pytest.mark.parametrize(
+    ("output", "expected"),
+    [
+        (f"3 shops are late\n{MAKE_ERROR}", f"3 shops are late · {MAKE_ERROR}"),
+        (f"Building\n{MAKE_ERROR}", MAKE_ERROR),
+        (f"{WARNING}\nERROR: bad tables:\n  orders", "ERROR: bad tables: orders"),
+        (f"{WARNING}\n{LOGGED}", REFUSED),
+        (f"ERROR:root:cannot load\n{LOGGED}\nTemporary files removed", REFUSED),
+        (f"ERROR:root:cannot load, retrying\n{LOGGED}\nGave up after 3 tries", REFUSED),
+        (f"ERROR:root:cannot load, skipping\n{LOGGED}\nCleaning up", REFUSED),
+        (f"could not use the cache\n{example('pytest-after-warning')}", "test_no_nulls · assert"),
+    ],
+)
+async def test_the_failure_is_told_apart_from_the_lines_around_it(output, expected):
+    assert (await cause(output)).line.startswith(expected)
 
 
 def stack_of(*exceptions):
@@ -148,6 +196,8 @@ def stack_of(*exceptions):
     [
         ([("Stale", "the feed is old")], "not found: cache", "Stale: the feed is old"),
         ([("AssertionError", "")], "", "AssertionError · assert rows"),
+        ([("IndexError", "out of range")], "", "IndexError: out of range · assert rows"),
+        ([("TypeError", "'NoneType' object")], "", "TypeError: 'NoneType' object · assert rows"),
         ([("RuntimeError", "job failed"), ("KeyError", "'day'")], "", "KeyError: 'day'"),
         ([("KeyError", "'day'")], f"KeyError: 'day'{LATER}ERROR: disk full", "ERROR: disk full"),
         ([("ValueError", "(2,100 characters)")], "ValueError: bad rows", "ValueError: bad rows"),
@@ -208,7 +258,10 @@ def test_any_mixture_of_lines_gives_one_short_line_of_the_text():
             assert "\n" not in block.text
 
 
-@pytest.mark.parametrize("line", ["failed:", "1 error", " " * 900 + "|", "a.b" * 300, "1 " * 400])
+@pytest.mark.parametrize(
+    "line",
+    ["failed:", "1 error", " " * 900 + "|", "a.b" * 300, "1 " * 400, WARNING, "E   assert 0"],
+)
 def test_a_repetitive_text_takes_little_time(line):
     started = time.process_time()
     find_cause_in_text(f"{line}\n" * 20_000)

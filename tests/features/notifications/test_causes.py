@@ -2,8 +2,12 @@
 
 import pytest
 
+from app.features.notifications import run_alerts
+from app.features.notifications.alerts import AlertGroup, digest
 from app.features.notifications.collector import AlertCollector
 from engine.history.queries.recent_failures import PastFailure
+from engine.model.incident_identity import IncidentIdentity, Topic
+from engine.model.runs.log_text import mask
 from engine.model.runs.report import AttemptReport
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.features.notifications.test_job_incidents import open_titles, settle
@@ -49,6 +53,54 @@ def test_many_commands_with_one_cause_share_an_incident(is_gradual):
             settle(story)
     settle(story)
     assert open_titles(story) == ["g failed", "a and 5 other jobs failed with the same cause"]
+
+
+MISSING = "FileNotFoundError: [Errno 2] No such file or directory: '{}'".format
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "incidents"),
+    [
+        (MISSING("/srv/feed/orders-2027-01-04.csv"), MISSING("/home/ann/models/churn.pkl"), 2),
+        (MISSING("data/orders.csv"), MISSING("models/churn.pkl"), 2),
+        ("sh: 1: cd: can't cd to /srv/etl", "sh: 1: cd: can't cd to /srv/ml", 2),
+        (MISSING("/mnt/share/orders/a.csv"), MISSING("/mnt/share/models/b.pkl"), 1),
+        (MISSING("/tmp/tmpab_cd/a.csv"), MISSING("/tmp/tmpxyz/a.csv"), 1),
+        (MISSING("/in/2027-01-04/a.csv"), MISSING("/in/2027-01-05/a.csv"), 1),
+        ("/a/x.sh: line 3: /mnt/n/f: not found", "/b/y.sh: line 9: /mnt/n/g: not found", 1),
+        ("/srv/a/x: No space left on device", "/home/b/y: No space left on device", 1),
+        ("Starting", "Starting", 2),
+    ],
+)
+def test_errors_about_files_share_an_incident_if_their_location_does(one, other, incidents):
+    story = NotifierScenario("a", "b", **COMMAND)
+    fail(story, "a", one)
+    fail(story, "b", other)
+    settle(story)
+    assert len(open_titles(story)) == incidents
+
+
+@pytest.mark.parametrize(
+    ("released_line", "line"),
+    [
+        (MISSING("/srv/feed/a.csv"), MISSING("/srv/feed/a.csv")),
+        ("Starting", "Starting"),
+        ("IndexError: list index out of range", "IndexError: list index out of range · a[0]"),
+        ("ZeroDivisionError: division by zero", "Only 12 of 40 shops delivered data"),
+    ],
+)
+def test_an_incident_of_release_0_1_4_continues(released_line, line, monkeypatch):
+    story = NotifierScenario("a", **COMMAND)
+    problem = IncidentIdentity(topic=Topic.FAILED, fingerprint=digest(mask(released_line)))
+    with monkeypatch.context() as patch:
+        patch.setattr(run_alerts, "_failure_group", lambda _: AlertGroup(problem, "{jobs} failed"))
+        fail(story, "a", released_line)
+        assert settle(story) == OPENED
+    report = AttemptReport(cause_line=line)
+    story.run("a", 0, error="exit status 1", response=f"{released_line}\n", report=report)
+    assert settle(story) == []
+    fail(story, "a", "KeyError: 'day'")
+    assert settle(story) == OPENED
 
 
 def test_an_exit_status_is_no_common_cause():
