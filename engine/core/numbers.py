@@ -16,7 +16,27 @@ _GROUPED: Final = re.compile(
     re.ASCII,
 )
 _DECIMAL_COMMA: Final = re.compile(r"[+-]?\d+,\d+", re.ASCII)
-_WITH_TEXT: Final = re.compile(r"[+-]?\d+(?:[.,]\d+)*(?:\s+\S.*|%|[kKMGT]i?B?|B|ms|s)", re.ASCII)
+_WITH_TEXT: Final = r"[+-]?\d+(?:[.,]\d+)*(?:\s+\S.*|%|[kKMGT]i?B?|B|ms|s)"
+_WITHOUT_COMMAS: Final = "write the number without commas"
+_CHECK_COMMAND: Final = "check the command that computes it"
+_PYTHON_OBJECT: Final = (
+    rf"(?:(?:np|numpy)\.(?:float|u?int)\d+|tensor|array|Decimal)"
+    rf"\(\[?'?(?:{PLAIN.pattern}|nan)'?\]?(?:, \w+=[^()]*)?\)"
+)
+_NEAR_NUMBERS: Final = [
+    (re.compile(pattern, re.ASCII), problem)
+    for pattern, problem in (
+        ("", f"it is empty; {_CHECK_COMMAND}"),
+        ("None|NA|<NA>|NULL|null", f"it stands for a missing value; {_CHECK_COMMAND}"),
+        (rf"([\"']){PLAIN.pattern}\1", "its number is in quotes; leave them out"),
+        (_PYTHON_OBJECT, "it is the repr() of a Python object; convert it with float()"),
+        (rf"\[?\((?:{PLAIN.pattern}|{_PYTHON_OBJECT}),\)\]?", "it is a whole row; write row[0]"),
+        (rf"\[1\] +{PLAIN.pattern}", "it has the index that R's print() adds; write it with cat()"),
+        (r"-?[$€£¥] ?-?\d[\d.,]*|-?\d[\d.,]*[$€£¥]", "it has a currency sign; leave it out"),
+        (_WITH_TEXT, "it has text after its number; write only the number"),
+    )
+]
+"""The forms in which programs print a number that is not plain, each with its problem."""
 
 
 class AmbiguousNumber(ValueError):  # it names the value, as `Unreadable` does
@@ -75,20 +95,16 @@ def proven_separator(text: str) -> Separator:
 
 
 def near_number_problem(text: str) -> str:
-    """Return why a text that was probably meant as a plain number is none, or else "".
+    """Return why a text that was probably meant as a plain number is none, with advice, or else "".
 
     Dates, versions, hashes and paths often begin with a digit, and are no mistake.
 
     >>> near_number_problem("1200 orders.csv"), near_number_problem("2027-01-02")
-    ('it has text after its number', '')
+    ('it has text after its number; write only the number', '')
     """
-    if not text:
-        return "it is empty"
-    if text[0] == text[-1] and text[0] in "\"'" and PLAIN.fullmatch(text[1:-1]):
-        return "its number is in quotes"
     try:
         if "," in text and plain_number(text) is not None:
-            return "its number has commas"
+            return f"its number has commas; {_WITHOUT_COMMAS}"
     except AmbiguousNumber as error:
-        return str(error)
-    return "it has text after its number" if _WITH_TEXT.fullmatch(text) else ""
+        return f"{error}; {_WITHOUT_COMMAS}"
+    return next((problem for pattern, problem in _NEAR_NUMBERS if pattern.fullmatch(text)), "")

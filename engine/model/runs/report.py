@@ -111,11 +111,8 @@ class AttemptReport(Value, frozen=True, kw_only=True):
                     continue
                 if PLAIN.fullmatch(text) and math.isfinite(float(text)):
                     metrics[name] = float(text)
-                elif problem := _number_problem(text):
-                    warnings.append(
-                        f"{source} is no metric, because {problem}; write only the number, "
-                        f"without commas, or mark a text with the name {name}{TEXT_MARK}"
-                    )
+                elif problem := _number_problem(name, text):
+                    warnings.append(f"{source} is no metric, because {problem}")
         return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
 
     def with_metrics(self, values: Iterable[tuple[str, str]]) -> AttemptReport:
@@ -175,11 +172,15 @@ def name_problem(name: str) -> str:
     return "that name is reserved for warnings" if name.lower() == WARNING else ""
 
 
-def _number_problem(text: str) -> str:
+def _number_problem(name: str, text: str) -> str:
     """Return why an output that was probably meant as a metric is none, or else ""."""
-    if PLAIN.fullmatch(text) or _NOT_FINITE.fullmatch(text):
+    if PLAIN.fullmatch(text):
+        # The state machine adds this warning for a ping, so its wording must not change.
         return "" if _COMMIT.fullmatch(text) else "its number is not finite"
-    return near_number_problem(text)
+    if _NOT_FINITE.fullmatch(text):
+        return "its number is not finite; check the calculation for empty input or a division by 0"
+    problem = near_number_problem(text)
+    return problem and f"{problem}, or mark a text with the name {name}{TEXT_MARK}"
 
 
 def _problem(name: str, text: str, outputs: dict[str, str]) -> str:

@@ -75,7 +75,17 @@ async def test_a_command_inherits_no_ignored_signal():
         ("rows=1200 orders.csv", "text after its number"),
         ("size=4.0K", "text after its number"),
         ('rows="1200"', "in quotes"),
-        ("rows=", "empty"),
+        ("rows=", "it is empty; check the command"),
+        ("loss=nan", "not finite; check the calculation"),
+        ("rows=None", "missing value; check the command"),
+        ("rows=NA", "missing value"),
+        ("auc=np.float64(0.91)", "float()"),
+        ("loss=tensor(0.3120, grad_fn=<MseLossBackward0>)", "float()"),
+        ("sum=Decimal('12.50')", "float()"),
+        ("rows=(1200,)", "row[0]"),
+        ("rows=[(Decimal('12'),)]", "row[0]"),
+        ("rows=[1] 1200", "cat()"),
+        ("sum=$1,200.50", "currency"),
     ],
 )
 def test_a_bad_line_is_named_and_spares_the_others(line, reason):
@@ -83,6 +93,17 @@ def test_a_bad_line_is_named_and_spares_the_others(line, reason):
     (warning,) = report.warnings
     assert ("line 2" in warning, line in warning, reason in warning) == (True, True, True)
     assert report.metrics == {"a": 1, "b": 2}
+
+
+@pytest.mark.parametrize("text", ["varchar(255)", "[1200]", "(1, 2)", "$HOME", "none", "1.2.3"])
+def test_a_text_that_only_contains_digits_gets_no_warning(text):
+    assert NO_REPORT.with_output_file(f"value={text}").warnings == ()
+
+
+def test_the_warning_that_the_state_adds_for_a_ping_keeps_its_released_wording():
+    assert NO_REPORT.with_metrics([("rows", "1e999")]).warnings == (
+        "the metric 'rows' is no metric, because its number is not finite",
+    )
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
