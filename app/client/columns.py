@@ -14,6 +14,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from app.client.outcomes import GOING_ON, plain, status_of
+from app.client.row_values import is_placeholder
 from app.client.titles import (
     UNIT_NAMES,
     UNITS,
@@ -23,7 +24,7 @@ from app.client.titles import (
     split_zone,
     unit_in,
 )
-from app.formats.spelled import Spelling, Unreadable, date_of, is_time_of_day, number_of
+from app.formats.spelled import Spelling, Unreadable, date_of, is_time_of_day, number_of, shown
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.runs.report import BUILT_IN_METRICS, NAME
 
@@ -257,13 +258,14 @@ def _metric_field(column: str) -> str:
 def _add_metrics(
     chosen: dict[str, str], columns: Sequence[str], sample: Sequence[Mapping[str, Any]]
 ) -> list[str]:
-    """Map the numeric columns that are named like counts, and return a note on the other ones.
+    """Map the numeric columns that are named like counts, and return notes on the other ones.
 
     Those are left to the user, because most are IDs or settings, which would raise anomalies.
     """
-    others = []
+    notes, others = [], []
     for column in columns:
-        values, target = _values(sample, column), _metric_field(column)
+        values = [value for value in _values(sample, column) if not is_placeholder(value)]
+        target = _metric_field(column)
         is_numeric = 2 * sum(map(_is_number, values)) > len(values)
         # In a file that is sorted by job, another job's metric is empty in all of the first rows.
         is_wanted = is_numeric or not values or plain(column).startswith(("metric_", "metrics_"))
@@ -272,8 +274,15 @@ def _add_metrics(
             chosen[target] = column
         elif is_numeric:
             others.append(repr(column))
-    listed = ", ".join(others[:10])
-    return [f"to import the numbers in {listed}, map each column to {METRIC}"] if others else []
+        elif is_count and not is_wanted:
+            example = next(value for value in values if not _is_number(value))
+            notes.append(
+                f"{column!r} is not used, because it has values such as {shown(example)} that are "
+                f"not plain numbers; correct them, or map it to {METRIC} to import only its numbers"
+            )
+    if listed := ", ".join(others[:10]):
+        notes.append(f"to import the numbers in {listed}, map each column to {METRIC}")
+    return notes
 
 
 def _is_metric(target: str) -> bool:

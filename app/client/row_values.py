@@ -17,7 +17,14 @@ _NULLS: Final = frozenset({"NULL", "null", "(null)", "\\N", "None", "NaN", "nan"
 """Placeholders that databases and pandas use for missing text."""
 
 _ZERO_TIMES: Final = ("0001-01-01", "0000-00-00")
+_NO_RESULT: Final = re.compile(r"NA|<NA>|\(null\)|[–—]|#N/A|#[A-Z/0]+[!?]")
 _FORMULA: Final = re.compile(r'="(.*)"', re.DOTALL)
+
+
+def is_placeholder(value: Any) -> bool:
+    """Return whether a cell stands for a missing number, as `NULL` and `#N/A` do."""
+    text = value.strip() if isinstance(value, str) else None
+    return text is not None and (text.lower() in _NOTHING or bool(_NO_RESULT.fullmatch(text)))
 
 
 class RowValues:

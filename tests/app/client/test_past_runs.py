@@ -282,3 +282,19 @@ def test_counts_become_metrics_and_other_numbers_only_if_they_are_mapped() -> No
     assert "'pid', map each column to metric" in found.notes[0]
     run = to_document(row, found, Reading())
     assert (run["metrics"], run["cpu_ms"]) == ({"rows": 0, "orders": "x"}, 1500)
+
+
+def plan_with_rows(*cells):
+    sample = [{"rows": cell} for cell in cells]
+    return make_plan(["job", "status", "end", "rows"], {}, sample=sample)
+
+
+@pytest.mark.parametrize("cells", [("12", "#N/A", "NULL"), ("-", "-", "12"), ("NA", "#DIV/0!")])
+def test_placeholders_do_not_hide_a_column_of_counts(cells):
+    assert plan_with_rows(*cells).metrics == {"rows": "metric:rows"}
+
+
+def test_a_column_of_counts_that_is_not_read_gets_a_reason():
+    plan = plan_with_rows("NULL", "12", "93.5%", "91%")
+    assert plan.unused == ("rows",)
+    assert any("'93.5%'" in note and "map it to metric" in note for note in plan.notes)

@@ -27,3 +27,12 @@ def test_a_run_has_its_metrics_and_last_outputs_and_their_times_merge():
     assert [*map(json.loads, results.outputs)] == [{"commit": "new"}, {}]
     merged = results.merge(history.frame("FROM metric_values"), on=["job", "scheduled_time"])
     assert merged[["id", "job", "value"]].to_numpy().tolist() == [["exe_0", "shop/job-0", 0.9]]
+
+
+def test_an_imported_run_has_the_metrics_that_were_recorded_on_a_later_day():
+    runs = random_runs(np.random.default_rng(1), 1, 10**15, 2 * 10**15, jobs=1)
+    runs = runs.assign(scheduled_time=runs.started_at)
+    metrics = runs.rename(columns={"id": "execution_id"})[["execution_id", "scheduled_time"]]
+    recorded = metrics.assign(name="rows", value=12.0, d=pd.Timestamp("2040-01-01").date())
+    history = ChartHistory().fill(executions=runs, run_metrics=recorded)
+    assert [*map(json.loads, history.frame("FROM run_results").metrics)] == [{"rows": 12}]
