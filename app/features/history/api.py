@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from typing import Annotated
 
 from fastapi import Query
+from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
@@ -16,9 +18,11 @@ from app.api.routing import ApiRouter, needs
 from app.features.history.schemas import HistoryPruned, ImportDeleted
 from app.features.history.writes import WAIT_S, carry_out
 from app.writes.policies import add_warning
+from engine.core.ids import imported_job_id
 from engine.history.readable import fetch_all
 from engine.history.storage.run_rows import imported_by
 from engine.history.store import History
+from engine.model.finding import Finding
 from engine.state.messages.imports import DeleteHistory, PruneHistory
 
 router = ApiRouter(prefix="/api/v1/retention", needs="admin:cluster", tags=["retention"])
@@ -70,6 +74,10 @@ async def delete_import(
             f"{label} had runs in {', '.join(before)}; name a namespace to delete only its runs"
         )
         add_warning("import", ("", label), "namespace", message)
+    if not dry_run and services.view.rules().deletes_anomalies_of_imports:
+        stored = services.view.findings()
+        ids = await run_in_threadpool(_anomaly_ids, history, label, command.namespace, stored)
+        command = structs.replace(command, anomalies=ids)
     finished = not dry_run and await carry_out(services, command, actor, key)
     remaining = await run_in_threadpool(_count_runs, history, label, command.namespace)
     return answer(
@@ -102,3 +110,22 @@ def _count_runs(history: History, label: str, namespace: str) -> Counter[str]:
         GROUP BY 1 ORDER BY 1
     """
     return Counter(dict(fetch_all(history, query, [imported_by(label), namespace])))
+
+
+def _anomaly_ids(
+    history: History, label: str, namespace: str, findings: Sequence[Finding]
+) -> tuple[str, ...]:
+    """Return the anomalies that point to a run of an import, or to a job that only it has."""
+    query = """
+        SELECT id FROM executions
+        WHERE node_id = ? AND ? IN ('', namespace) AND id IN (SELECT unnest(?::VARCHAR[]))
+    """
+    values = [imported_by(label), namespace, [finding.execution_id for finding in findings]]
+    run_ids = {run_id for (run_id,) in fetch_all(history, query, values)}
+    return tuple(
+        finding.id
+        for finding in findings
+        if finding.execution_id in run_ids
+        or finding.job_id
+        == imported_job_id(label, namespace or finding.namespace, finding.job_name)
+    )

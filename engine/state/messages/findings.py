@@ -99,3 +99,9 @@ class FindingsForgotten(Event, frozen=True, kw_only=True):
     """Resolved anomalies whose last run was before `before_us` were removed from the state."""
 
     before_us: Instant
+
+
+class FindingsDeleted(Event, frozen=True, kw_only=True):
+    """Anomalies were removed from the state, because their runs were deleted."""
+
+    ids: tuple[str, ...]

@@ -127,7 +127,7 @@ class DeleteHistory(Command, frozen=True, kw_only=True):
     """Delete the runs that were imported under `labels` so far, and all runs of deleted `jobs`.
 
     Each node reads the request from its audit log, and spares what is on legal hold. `namespace`
-    limits the labels to that namespace.
+    limits the labels to that namespace. `anomalies` are the IDs of those found in the deleted runs.
     """
 
     LEVEL = 5
@@ -137,8 +137,11 @@ class DeleteHistory(Command, frozen=True, kw_only=True):
     labels: tuple[str, ...] = ()
     jobs: tuple[JobId, ...] = ()
     namespace: str = ""
+    anomalies: tuple[str, ...] = ()
 
     def required_level(self) -> tuple[int, str]:
+        if self.anomalies:
+            return 7, "deleting the anomalies of an import"
         return (
             (6, "deleting one namespace's import") if self.namespace else super().required_level()
         )

@@ -12,6 +12,7 @@ from engine.state.messages import Accepted, Rejected
 from engine.state.messages.findings import (
     ChangeFinding,
     FindingChanged,
+    FindingsDeleted,
     FindingsForgotten,
     GiveFeedback,
     RecordFindings,
@@ -156,6 +157,13 @@ def _not_found(finding_id: str) -> Rejected:
 def changed(state: State, event: FindingChanged) -> None:
     """Store a new or updated anomaly."""
     state.findings[event.finding.id] = event.finding
+
+
+@evolves(FindingsDeleted)
+def deleted(state: State, event: FindingsDeleted) -> None:
+    """Remove anomalies, so that they can be recorded anew if their runs are imported again."""
+    for finding_id in event.ids:
+        del state.findings[finding_id]
 
 
 @evolves(FindingsForgotten)

@@ -8,15 +8,18 @@ were imported.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from engine.core import limits
 from engine.core.ids import Instant
+from engine.model.finding import DELETED_IMPORT_NOTE, FindingState
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, Status
 from engine.model.workflows.workflow import step_job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded
+from engine.state.messages.findings import FindingChanged, FindingsDeleted
 from engine.state.messages.imports import (
     DeleteHistory,
     ExecutionsImported,
@@ -128,6 +131,13 @@ def delete_history(state: State, command: DeleteHistory, context: Context) -> De
         return Rejected(code="CONFLICT", message="only the runs of deleted jobs can be deleted")
     for label in command.labels:
         yield ImportDeleted(label=label, index=context.index)
+    if ids := tuple(dict.fromkeys(key for key in command.anomalies if key in state.findings)):
+        for finding in [state.findings[key] for key in ids]:
+            ended = replace(
+                finding, state=FindingState.RESOLVED, by=context.actor, note=DELETED_IMPORT_NOTE
+            )
+            yield FindingChanged(finding=ended, job=state.jobs.get(finding.job_id))
+        yield FindingsDeleted(ids=ids)
     return Accepted(
         value={"index": context.index, "labels": [*command.labels], "jobs": [*command.jobs]}
         | ({"namespace": command.namespace} if command.namespace else {})

@@ -3,16 +3,21 @@
 import asyncio
 import os
 import shutil
+from dataclasses import replace
 
 import duckdb
 import pytest
 
 from engine.core.clock import DAY_US, rfc3339
+from engine.core.ids import imported_job_id
 from engine.history.export import exporter
 from engine.history.export.manifest import FOLDER, live_paths
 from engine.history.retention.policy import Retention
 from engine.history.retention.pruner import Pruner
+from engine.model.finding import FindingState
+from engine.state.messages.findings import RecordFindings
 from engine.state.messages.imports import PruneHistory
+from tests.engine.history.events import make_finding
 from tests.kit.door import open_door
 
 pytestmark = pytest.mark.slow
@@ -56,6 +61,26 @@ async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(doo
     await call(client, "retention/prune")
     assert await count(client) == 8
     assert (await client.delete("/api/v1/retention/imports/wrnog")).status_code == 404
+
+
+async def test_the_anomalies_of_a_deleted_import_end_and_can_be_found_again(door, client):
+    findings = {}
+    for label, namespace in (("wrong", "shop"), ("wrong", "billing"), ("right", "shop")):
+        await import_runs(door, client, label, 1, namespace)
+        job_id, name = imported_job_id(label, namespace, "a"), f"{label}-{namespace}"
+        findings[name] = replace(
+            make_finding(), id=name, job_id=job_id, job_name="a", namespace=namespace
+        )
+    assert await count(client) == 3
+    query = "SELECT id FROM executions WHERE node_id = 'import:wrong' AND namespace = 'shop'"
+    [[run_id]] = (await call(client, "sql", {"sql": query}))["rows"]
+    of_run = replace(findings["wrong-shop"], id="of-run", job_id="job_a", execution_id=run_id)
+    door.store.apply(RecordFindings(findings=(*findings.values(), of_run)))
+    await call(client, "retention/imports/wrong?namespace=shop", method="DELETE")
+    assert [each.id for each in door.store.view.findings()] == ["wrong-billing", "right-shop"]
+    assert await count(client, "anomalies WHERE state = 'open'") == 2
+    door.store.apply(RecordFindings(findings=(of_run,)))
+    assert door.store.view.finding("of-run").state is FindingState.OPEN
 
 
 async def test_prune_applies_a_new_policy_and_shrinks_the_file(door, client):
