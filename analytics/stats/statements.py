@@ -59,6 +59,26 @@ def about_texts(texts: Sequence[str | None]) -> Iterator[Statement]:
             yield Statement("is not", (text,), is_known & (coded != code), fitted=1)
 
 
+def about_cycle(
+    texts: Sequence[str], cycle: Sequence[str], weights: Floats, length_min: int
+) -> Iterator[Statement]:
+    """Yield the range of hours or weekdays that best fits the runs' weights, unless it is short.
+
+    A range may pass the end of the cycle, as a night does.
+    """
+    count, indexes = len(cycle), {text: index for index, text in enumerate(cycle)}
+    slots = np.array([indexes[text] for text in texts])
+    totals = np.tile(np.bincount(slots, weights, count), 2)
+    ranges = [(first, length) for length in range(1, count) for first in range(count)]
+    # Of ranges that fit equally well, the shortest comes first.
+    fits = [round(float(totals[first : first + length].sum()), 9) for first, length in ranges]
+    first, length = ranges[fits.index(max(fits))]
+    runs = (slots - first) % count < length
+    if len(np.unique(slots[runs])) >= length_min:
+        limits = cycle[first], cycle[(first + length - 1) % count]
+        yield Statement("between", limits, runs, fitted=1, trials=len(ranges))
+
+
 def about_numbers(numbers: Sequence[float | None], selected: int) -> Iterator[Statement]:
     """Yield thresholds at the deciles, and at the ranks that would fit a selection exactly."""
     values = np.array(numbers, dtype=float)

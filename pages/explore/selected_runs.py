@@ -59,6 +59,8 @@ def _differences(selected: types.SelectedRuns) -> None:
             "**Nothing stands out.** No date, code, host, input, output, metric or concurrent "
             "job differs by more than chance would explain."
         )
+    elif selected["total"] and selected["others"]:
+        st.markdown("No metric of this run stands out. Select several runs to compare more.")
     else:
         st.markdown("Select at least two runs, and leave some to compare them with.")
 

@@ -11,12 +11,14 @@ from typing import Final, TypeVar
 
 import numpy as np
 
-from analytics.charts.aggregation import in_natural_order
+from analytics.charts.aggregation import DAYS, in_natural_order
 from analytics.charts.units import format_cell
 from analytics.charts.view_sql import NO_GROUP, measure_of
-from analytics.stats.differences import Comparison, Difference, Family, Property
+from analytics.stats.differences import VALUES_MAX, Comparison, Difference, Family, Property
 from analytics.stats.statements import (
+    Relation,
     Statement,
+    about_cycle,
     about_dates,
     about_days_of_month,
     about_numbers,
@@ -33,14 +35,15 @@ CODES_MAX: Final = 30
 """The packages are read for this many versions of code: those of the most runs."""
 NAMES_MAX: Final = 200
 """How many metrics, inputs, outputs or packages are compared: those that the most runs have."""
+RANGE_RUNS_MIN: Final = 10
+"""The fewest runs whose range shows what is usual for a metric."""
 _GROUPING_FAMILIES: Final = {
     "host": Family.SETTING,
     "trigger": Family.SETTING,
-    "weekday": Family.CALENDAR,
-    "hour": Family.CALENDAR,
     "status": Family.RESULT,
     "cause": Family.RESULT,
 }
+_CYCLES: Final = {"weekday": DAYS, "hour": [f"{hour:02}:00" for hour in range(24)]}
 
 _Value = TypeVar("_Value")
 PackageReader = Callable[[Sequence[RunCode]], Mapping[RunCode, Mapping[str, str]]]
@@ -63,6 +66,8 @@ def properties_of_runs(
     times = np.array([run.local_start for run in runs], dtype="datetime64[us]")
     yield Property(DATE, Family.DATE, partial(about_dates, times, comparison.weights))
     yield Property(DAY_OF_MONTH, Family.CALENDAR, partial(about_days_of_month, times, is_selected))
+    for name in _CYCLES:
+        yield Property(name, Family.CALENDAR, partial(_about_cycle, runs, name, comparison))
     yield from (_grouping(runs, name, family) for name, family in _GROUPING_FAMILIES.items())
     yield Property("version", Family.VERSION, partial(_about_versions, runs, _version_label))
     yield Property("code", Family.CODE, partial(_about_versions, runs, _code_label))
@@ -85,6 +90,38 @@ def properties_of_runs(
         yield Property(NEIGHBOR + job, Family.NEIGHBOR, partial(_about_neighbor, runs, beside))
 
 
+def extreme_metrics(runs: Sequence[SampledRun]) -> Iterator[Difference]:
+    """Yield the metrics in which the only selected run is far outside the range of the others.
+
+    A test of ranks cannot tell one run from chance. So the value must be further from that range
+    than the range is wide.
+    """
+    is_selected = np.array([run.is_selected for run in runs], dtype=bool)
+    for name, column in _columns([run.metrics for run in runs]):
+        values = np.array(column, dtype=float)
+        others = values[~is_selected & ~np.isnan(values)]
+        if len(others) < RANGE_RUNS_MIN:
+            continue
+        value, low, high = float(values[is_selected][0]), others.min(), others.max()
+        if value > high + (high - low) or value < low - (high - low):
+            relation: Relation = "is at least" if value > high else "is at most"
+            statement = Statement(relation, (value,), is_selected)
+            yield Difference(METRIC + name, Family.METRIC, statement, 1.0, 0.0)
+
+
+def running_totals(runs: Sequence[SampledRun]) -> set[str]:
+    """Return the metrics that grow with most runs and never fall, so that they tell the date."""
+    latest, steps = dict[tuple[str, str], float](), defaultdict[str, list[float]](list)
+    for run in sorted(runs, key=lambda run: run.local_start):
+        for name, value in run.metrics.items():
+            if value is None:
+                continue
+            if (run.job_id, name) in latest:
+                steps[name].append(value - latest[run.job_id, name])
+            latest[run.job_id, name] = value
+    return {METRIC + name for name, own in steps.items() if min(own) >= 0 and np.median(own) > 0}
+
+
 def property_of(grouping: str) -> str:
     """Return the name of the property that a view's grouping shows."""
     is_reported = grouping.startswith((INPUT, OUTPUT))
@@ -96,6 +133,15 @@ def _grouping(runs: Sequence[SampledRun], name: str, family: Family) -> Property
     if name == "cause":  # that a run has none is its status
         texts = [None if text == NO_GROUP else text for text in texts]
     return Property(name, family, partial(about_texts, texts))
+
+
+def _about_cycle(
+    runs: Sequence[SampledRun], name: str, comparison: Comparison
+) -> Iterator[Statement]:
+    """Yield single hours or weekdays, and a range of more of them than can be listed."""
+    texts = [run.properties[name] for run in runs]
+    yield from about_texts(texts)
+    yield from about_cycle(texts, _CYCLES[name], comparison.weights, VALUES_MAX + 1)
 
 
 def _columns(rows: Sequence[Mapping[str, _Value]]) -> Iterator[tuple[str, list[_Value | None]]]:
@@ -190,6 +236,8 @@ def describe(difference: Difference) -> str:
         unit = measure.unit if name in MEASURES else "exact"
         return f"{measure.title} {relation} {format_cell(first, unit)}"
     subject = name.removeprefix(NEIGHBOR).removeprefix("output ")
+    if relation == "between":
+        return f"{subject} is from {first} to {last}"
     if relation == "is or follows":
         return f"{subject} is {first} or later"
     return f"{subject} {relation} {' or '.join(in_natural_order(map(str, values), name))}"

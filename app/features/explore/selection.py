@@ -11,7 +11,7 @@ import numpy as np
 
 from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
-from analytics.charts.view_sql import grouping_of, literals, points_sql
+from analytics.charts.view_sql import NO_GROUP, grouping_of, literals, points_sql
 from analytics.stats.differences import SIZE_MIN, Comparison, Lead
 from app.api.problems import invalid
 from app.features.explore.properties import (
@@ -19,9 +19,11 @@ from app.features.explore.properties import (
     DAY_OF_MONTH,
     PackageReader,
     describe,
+    extreme_metrics,
     properties_of_jobs,
     properties_of_runs,
     property_of,
+    running_totals,
 )
 from app.features.explore.sample import Sample, read_sample
 from app.features.explore.schemas import RunSelection, SelectedRuns
@@ -63,13 +65,16 @@ def selected_runs(
     result = SelectedRuns(
         total=total, others=everything - total, runs=runs, differences=[], sql=sql
     )
-    if not 1 < total < everything:
+    if not 0 < total < everything:
         return result
     sample = read_sample(run, view, period, is_selected, total, everything - total)
-    leads = _leads_within_jobs(sample, implied, read_packages)
-    named = {difference.name for lead in leads for difference in lead}
-    if "job" not in implied:
-        leads += _lead_among_jobs(sample, implied | named)
+    if total == 1:
+        leads = [[each] for each in extreme_metrics(sample.paired) if each.name not in implied]
+    else:
+        leads = _leads_within_jobs(sample, implied, read_packages)
+        named = {difference.name for lead in leads for difference in lead}
+        if "job" not in implied:
+            leads += _lead_among_jobs(sample, implied | named)
     result["differences"] = [
         {
             "name": first.name,
@@ -105,6 +110,11 @@ def _leads_within_jobs(
         is_selected, np.unique([run.job_id for run in runs], return_inverse=True)[1]
     )
     properties = properties_of_runs(sample, comparison, read_packages)
+    other_causes = {run.properties["cause"] for run in runs if not run.is_selected} - {NO_GROUP}
+    if "status" in implied and not other_causes:  # a cause would only repeat that the runs failed
+        implied = implied | {"cause"}
+    if DATE in implied:
+        implied = implied | running_totals(runs)
     # A lead must matter for the whole selection, including jobs of which all runs are selected.
     compared_share = is_selected.sum() / sum(run.is_selected for run in sample.uniform)
     differences = comparison.differences(

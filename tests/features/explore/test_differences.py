@@ -210,3 +210,43 @@ def test_a_sensitive_input_is_no_group():
     history = ChartHistory().fill(executions=runs, run_contexts=sealed)
     chart = view_chart(history.run, RunView(kind="bars", by="input:token"), PERIOD).chart
     assert chart.labels == ("(none)",)
+
+
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [(80_000, [["rows is at least 80000"]]), (0, [["rows is at most 0"]]), (10_400, [])],
+)
+def test_a_single_run_is_explained_by_a_metric_far_outside_the_usual_range(rows, expected):
+    is_slow = np.arange(len(NIGHTS)) == 100
+    runs, usual = load(is_slow), np.random.default_rng(1).integers(9_700, 10_300, len(NIGHTS))
+    metrics = of_runs(runs, name="rows", value=np.where(is_slow, rows, usual))
+    assert leads(runs, run_metrics=metrics) == expected
+
+
+def test_the_cause_is_no_lead_if_all_failed_runs_were_selected():
+    has_failed = scattered()
+    status, cause = np.where(has_failed, "failed", "success"), np.where(has_failed, "boom", None)
+    history = ChartHistory().fill(executions=nights("load", 10, status=status, failure_cause=cause))
+    view = RunView(jobs=["load"], kind="bars", by="status")
+    found = selected_runs(history.run, view, PERIOD, RunSelection(groups=["failed"]), lambda _: {})
+    assert (found["total"], found["differences"]) == (has_failed.sum(), [])
+
+
+def test_office_hours_and_a_night_are_ranges():
+    hours = pd.date_range("2026-12-01", periods=24 * 28, freq="h")
+    is_office = (hours.hour >= 9) & (hours.hour <= 17) & (hours.day_of_week < 5)
+    assert leads(load(is_office, times=hours)) == [
+        ["hour is from 09:00 to 17:00"],
+        ["weekday is from Monday to Friday"],
+    ]
+    is_night = (hours.hour >= 22) | (hours.hour <= 4)
+    assert leads(load(is_night, times=hours)) == [["hour is from 22:00 to 04:00"]]
+
+
+def test_a_running_total_is_no_lead_for_a_range_of_dates():
+    runs, dates = load(SINCE), RunSelection(time=["2026-12-08T00:00", "2027-01-02T00:00"])
+    total = of_runs(runs, name="total", value=np.arange(len(NIGHTS)) * 100)
+    rows = of_runs(runs, name="rows", value=np.where(SINCE, 900, 300))
+    metrics = pd.concat([total, rows])
+    [[first, second]] = leads(runs, selection=dates, run_metrics=metrics)
+    assert (first, second[:8]) == ("rows is at least 900", "Duration")
