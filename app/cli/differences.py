@@ -14,15 +14,16 @@ def difference(
     live: Mapping[str, Any] | None,
     desired: Mapping[str, Any],
     sides: tuple[str, str] = ("now", "file"),
+    if_equal: str = "a secret differs",
 ) -> list[str]:
     """Return a unified diff of two documents.
 
-    The result is never empty: if the visible fields match, it reports that a secret differs.
+    The result is never empty: if the visible fields match, it reports `if_equal`.
     """
     before = _document_lines(live) if live is not None else []
     old, new = (f"{name} ({side})" for side in sides)
     lines = list(difflib.unified_diff(before, _document_lines(desired), old, new, lineterm=""))
-    return lines or [f"{name}: a secret differs"]
+    return lines or [f"{name}: {if_equal}"]
 
 
 def _document_lines(job: Mapping[str, Any]) -> list[str]:

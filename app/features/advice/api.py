@@ -149,6 +149,9 @@ async def apply_recommendations(
         return answer(_applied_advice(services, job, earlier.value))
     advice = await run_in_threadpool(advice_for, services, job, part)
     rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
+    if not rows and part == "all" and advice.find("timeout"):
+        reason = "only the timeout has a recommendation, which is applied separately"
+        raise Refusal("CONFLICT", f"{reason}: use --part timeout, or part=timeout in the API")
     if not rows:
         runs = await run_in_threadpool(scheduled_runs, services, job)
         reasons = {"retry": _explain_retries(advice), "timeout": "the timeout fits the job's runs"}

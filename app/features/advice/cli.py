@@ -116,6 +116,8 @@ def _recommendation_lines(row: types.RankedRecommendation) -> Iterator[str]:
         yield f"  patch for its file in Git: {json.dumps(row['change'])}"
     elif row["schedule"] and row["schedule"]["needs_trial"]:
         yield f"  try it with: chronosctl insight recommend try {job}"
+    elif row["part"] == "timeout" and row["change"]:
+        yield f"  apply it with: chronosctl insight recommend job {job} --apply --part timeout"
 
 
 def _entry_lines(entry: list[types.RankedRecommendation]) -> list[str]:

@@ -11,6 +11,7 @@ from msgspec import structs
 
 from analytics.advice.gains import MONTH_US, Gain, measured_gain, months
 from analytics.advice.job_history import DAY_S, JobHistory
+from app.client.documents import SET_BY_CHRONOS
 from app.features.advice.analysis import scheduled_runs, settings_of
 from app.features.advice.schemas import (
     AppliedRecommendation,
@@ -19,8 +20,12 @@ from app.features.advice.schemas import (
 )
 from app.node.services import Services
 from engine.core.clock import DAY_US, SECOND_US, rfc3339
-from engine.core.ids import Instant
-from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
+from engine.core.ids import Instant, JobId
+from engine.history.queries.version_origins import (
+    RecordedVersion,
+    version_configs,
+    versions_by_origin,
+)
 from engine.model.jobs.job import Document, Job
 from engine.model.jobs.origin import MONTH_S, OriginKind, PredictedSaving
 from engine.timing.local_days import wall_at
@@ -44,17 +49,34 @@ def predicted_saving(rows: Sequence[RankedRecommendation]) -> PredictedSaving:
 def applied(
     services: Services, namespace: str | None = None, job_id: str | None = None
 ) -> list[AppliedRecommendation]:
-    """Return the latest applied recommendations that are still their job's newest version."""
+    """Return the latest applied recommendations whose jobs have not been changed since."""
     kinds = OriginKind.RECOMMENDATION, OriginKind.KEPT_TRIAL
     jobs = None if job_id is None else [job_id]
-    current = (
-        _outcome(services, job, version)
-        for version in versions_by_origin(services.history, *kinds, jobs=jobs)
-        if (job := services.view.job(version.job_id)) is not None
-        and job.version == version.version
-        and namespace in (None, job.namespace)
-    )
+    latest: dict[JobId, tuple[Job, RecordedVersion]] = {}
+    for version in versions_by_origin(services.history, *kinds, jobs=jobs):
+        if (job := services.view.job(version.job_id)) and namespace in (None, job.namespace):
+            latest.setdefault(job.id, (job, version))
+    compared = [
+        (job.id, number)
+        for job, version in latest.values()
+        if job.version != version.version
+        for number in (version.version, job.version)
+    ]
+    configs = version_configs(services.history, compared)
+
+    def is_unchanged(job: Job, version: RecordedVersion) -> bool:
+        """Compare the documents, because a comment alone also makes a new version."""
+        then, now = configs.get((job.id, version.version)), configs.get((job.id, job.version))
+        is_equal = bool(then and now and _definition(then) == _definition(now))
+        return job.version == version.version or is_equal
+
+    current = (_outcome(services, *pair) for pair in latest.values() if is_unchanged(*pair))
     return list(islice(current, APPLIED_MAX))
+
+
+def _definition(config: Document) -> Document:
+    ignored = SET_BY_CHRONOS | {"enabled"}
+    return {name: value for name, value in config.items() if name not in ignored}
 
 
 def last_trial(services: Services, job: Job, within: int | None = None) -> str:

@@ -220,7 +220,8 @@ def set_fields(
     if after["version"] == before["version"]:
         write(f"{reference(after)} unchanged")
         return
-    for line in difference(reference(after), before, after, ("before", "after")):
+    if_equal = "no visible field changed; the comment was saved" if comment else "a secret differs"
+    for line in difference(reference(after), before, after, ("before", "after"), if_equal):
         write(line)
     if effect := after.get("effect"):
         write(f"{effect['words']}.")

@@ -76,12 +76,23 @@ def imported_versions(
         *((job, number - 1) for job, number in imports),
         *((job, 1) for job in jobs),
     ]
-    parameters = {"jobs": [job for job, _ in wanted], "versions": [number for _, number in wanted]}
     versions = defaultdict[JobId, list[ImportedVersion]](list)
-    for job, number, config in fetch_all(history, sql("version_configs"), parameters):
-        document = recorded_document(orjson.loads(config))
+    for (job, number), document in version_configs(history, wanted).items():
         versions[job].append(ImportedVersion(document, (job, number) in imports))
     return versions
+
+
+def version_configs(
+    history: Readable, wanted: Collection[tuple[JobId, int]]
+) -> dict[tuple[JobId, int], Document]:
+    """Return the documents of some versions by job and number, each job's oldest first."""
+    if not wanted:
+        return {}
+    parameters = {"jobs": [job for job, _ in wanted], "versions": [number for _, number in wanted]}
+    return {
+        (job, number): recorded_document(orjson.loads(config))
+        for job, number, config in fetch_all(history, sql("version_configs"), parameters)
+    }
 
 
 def _origin(comment: str, stored: str | None) -> VersionOrigin:

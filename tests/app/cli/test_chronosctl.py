@@ -113,6 +113,8 @@ def test_job_set_changes_only_the_given_fields(run: Run, tmp_path: Path) -> None
     job = json_output(run("job", "get", "ops/beat", "-o", "json"))
     assert (job["timeout"], job["enabled"], job["schedule"]) == ("2m", True, "@every 90s")
     assert "unchanged" in run("job", "set", "ops/beat", "timeout=2m").stdout
+    commented = run("job", "set", "ops/beat", "timeout=2m", "--comment", "a note")
+    assert "no visible field changed; the comment was saved" in commented.stdout
     refused = run("job", "set", "ops/beat", "timeuot=2m")
     assert (refused.exit_code, "timeuot" in refused.stderr) == (1, True)
 

@@ -76,9 +76,12 @@ async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
     after = await ranked()
     assert (after["recommendations"], after["truncated"]) == ([], False)
     assert [(job["job_id"], job["version"]) for job in after["applied"]] == [(row["job_id"], 2)]
+    await client.patch(f"/api/v1/jobs/{row['job_id']}?comment=note", json={"schedule": MOVED})
+    assert door.history.wait_for(door.store.index, 60)
+    assert (await ranked())["applied"] == after["applied"]
     await client.post(done["rolled_back_by"].removeprefix("POST "))
     undone = await ranked()
-    assert (undone["recommendations"], undone["applied"]) == ([row | {"version": 3}], [])
+    assert (undone["recommendations"], undone["applied"]) == ([row | {"version": 4}], [])
 
 
 async def test_a_job_is_analyzed_alone_until_the_analysis_of_all_jobs_ends(

@@ -301,6 +301,13 @@ async def test_a_timeout_is_listed_and_applied_only_on_request(nights):
     assert (job["schedule"], job["timeout"]) == ("0 2 * * *", "1h5m")
 
 
+async def test_applying_all_parts_names_a_recommended_timeout(nights):
+    await nights.call("PATCH", JOB, {"timeout": "32m"})
+    await nights.call("POST", f"{ADVICE}/dismiss?part=schedule")
+    refused = await nights.call("POST", f"{ADVICE}/apply", status=409)
+    assert "--part timeout" in refused["message"]
+
+
 @pytest.mark.parametrize("hours", [13.5, 14.5])
 @pytest.mark.parametrize("is_undone", [False, True])
 async def test_a_move_holds_when_the_next_fire_time_is_computed_again(nights, hours, is_undone):
