@@ -6,16 +6,17 @@ A run adds its expected load to a machine. Under a limit, it takes the room of a
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from statistics import fmean
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from analytics.planning.footprints import SEMAPHORE, footprints, observed_peaks, observed_runs
+from analytics.planning.hours import Intervals, planned_hours
 from analytics.planning.night import Night, NightJob
 from analytics.planning.order import Order
-from analytics.planning.problem import Floats, Problem, Slots, Task
+from analytics.planning.problem import SLOTS, Floats, Problem, Slots, Task
 from analytics.planning.replay import DAY, awaited_runs, nightly_runs
 
 MOVES_COST: Final = 0.1
@@ -55,7 +56,7 @@ class NightModel:
         if night.peak:
             limits |= {job.machine: night.peak / self.unit for job in night.jobs}
         order = None if night.reorder else Order(night)
-        offsets = relief | self._observed_loads()
+        offsets = relief | self._machine_offsets(tasks, fixed)
         self.problem = Problem(tasks, limits, offsets, order if order and order.binds() else None)
         nightly = dict(sorted(nightly_runs(night), reverse=True))
         self.start_times: dict[int, Slots] = {}
@@ -73,6 +74,21 @@ class NightModel:
             for job, option in zip(self._night.jobs, plan, strict=True)
             if job.delays and (job.delays[option] or job.starts != job.fires)
         }
+
+    def _machine_offsets(
+        self, tasks: Sequence[Task], fixed: Mapping[str, Floats]
+    ) -> dict[str, Floats]:
+        """Add the observed loads, and remove the fixed load outside the hours of movable jobs."""
+        offsets = self._observed_loads()
+        hours = Intervals(planned_hours(self._night))
+        is_outside = np.array([slot not in hours for slot in range(SLOTS)])
+        for task in (task for task in tasks if len(task.costs) > 1):
+            for name in task.usage:  # a job may have to wait for its upstream beyond its hours
+                is_outside[task.slots(name)] = False
+        for machine in {job.machine for job in self._night.jobs if job.machine}:
+            observed = offsets.get(machine, np.zeros(SLOTS))
+            offsets[machine] = np.where(is_outside, -fixed.get(machine, np.zeros(SLOTS)), observed)
+        return offsets
 
     def _observed_loads(self) -> dict[str, Floats]:
         """Return the load of the observed runs that do not move with a workflow."""

@@ -81,7 +81,9 @@ class Replay(Struct, frozen=True, kw_only=True):
     """How the recent nights would have gone with some start times.
 
     Attributes:
-        peaks: for each machine, its peak in each night.
+        peaks: for each machine, its peak in each night, in the hours in which a movable job runs
+            or may run. Without such a job, all hours count.
+        moved_peaks: for each machine, its highest load while a job with a delay is running.
         ends: for each night, when the last job ended that may move, or follows one. Of several
             runs on one day, only that nearest to the busiest time counts.
         deadlines: for each deadline, the share of nights in which it was met.
@@ -89,6 +91,7 @@ class Replay(Struct, frozen=True, kw_only=True):
     """
 
     peaks: dict[str, list[float]]
+    moved_peaks: dict[str, float]
     ends: list[float]
     deadlines: dict[str, float]
     runs: list[list[ReplayedRun]]

@@ -10,6 +10,7 @@ from itertools import accumulate
 from statistics import fmean, mode
 from typing import Final
 
+from analytics.planning.hours import Intervals, moving_with, planned_hours
 from analytics.planning.night import Night, NightJob, Replay, ReplayedRun
 from analytics.planning.problem import SLOTS
 
@@ -24,7 +25,11 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
     peaks = {job.machine: [0.0] * NIGHTS for job in night.jobs if job.machine}
     met: dict[str, dict[int, bool]] = defaultdict(dict)
     ends, nightly = [0.0] * NIGHTS, nightly_runs(night)
+    movable = moving_with(night, (job.name for job in night.jobs if job.delays))
+    hours, moved = planned_hours(night), moving_with(night, delays)
+    moved_peaks = dict.fromkeys(peaks, 0.0)
     for week in range(WEEKS):
+        planned_times, moved_times = [*hours], list[tuple[float, float]]()
         spans: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         for job, run, start, end in _simulate(night, delays, week):
             day = job.fires[run] // DAY
@@ -32,16 +37,26 @@ def replay(night: Night, delays: Mapping[str, int]) -> Replay:
             load = job.demands[sample_index(job, run, week) % len(job.demands)]
             spans[job.machine].append((start, end, load))
             runs[index].append(ReplayedRun(job.name, start, end, load))
+            if job.name in movable:  # it may have had to wait until after its hours
+                planned_times.append((start, end))
+            if job.name in moved:
+                moved_times.append((start, end))
             if (job.name, run) in nightly:
                 ends[index] = max(ends[index], end - day * DAY)
             for name, times in job.deadlines.items():
                 met[name][index] = met[name].get(index, True) and end <= times[run]
+        planned, while_moved = Intervals(planned_times), Intervals(moved_times)
         for machine, nights in peaks.items():
             for at, load in loads_of(spans[machine]).items():
                 index = 7 * week + int(at // DAY) % 7
-                nights[index] = max(nights[index], load)
+                if load > nights[index] and (at in planned or not movable):
+                    nights[index] = load
+                if load > moved_peaks[machine] and at in while_moved:
+                    moved_peaks[machine] = load
     deadlines = {name: sum(nights.values()) / len(nights) for name, nights in met.items()}
-    return Replay(peaks=peaks, ends=ends, deadlines=deadlines, runs=runs[:7])
+    return Replay(
+        peaks=peaks, moved_peaks=moved_peaks, ends=ends, deadlines=deadlines, runs=runs[:7]
+    )
 
 
 def nightly_runs(night: Night) -> set[tuple[str, int]]:
@@ -51,10 +66,7 @@ def nightly_runs(night: Night) -> set[tuple[str, int]]:
         return set()
     # Each job counts once for a time of day, and the earliest of the most common times wins.
     busiest = mode(sorted(at for job in movable for at in {fire % DAY for fire in job.fires}))
-    moving = {job.name for job in movable}
-    for job in night.jobs:
-        if job.is_follower and not moving.isdisjoint(job.upstream):
-            moving.add(job.name)
+    moving = moving_with(night, (job.name for job in movable))
     nearest: dict[tuple[str, int], int] = {}
     for job in (job for job in night.jobs if job.name in moving):
         farthest_first = sorted(

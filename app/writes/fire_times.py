@@ -85,9 +85,9 @@ class FireTimes:
             return fire_us
         return first_undecided_fire(self._store.view, job, fire_us, self._store.now_us())
 
-    def schedule_handover(self, job: Job, spec: JobSpec) -> Handover | None:
+    def schedule_handover(self, job: Job, spec: JobSpec, *, is_move: bool) -> Handover | None:
         """Return how a job moves to another schedule or time zone without losing a day."""
-        return schedule_handover(self._store.view, job, spec, self._store.now_us())
+        return schedule_handover(self._store.view, job, spec, self._store.now_us(), is_move=is_move)
 
     def handover(self, job: Job, spec: JobSpec) -> Handover | None:
         """Return how a job moves to an edited spec, or None unless the edit only moves fire times.

@@ -73,8 +73,12 @@ def changed_followers(view: View, job: Job, spec: JobSpec) -> list[tuple[Job, Jo
     return changes
 
 
-def check_lost_days(view: View, changes: Sequence[tuple[Job, JobSpec]], actor: str) -> None:
+def check_lost_days(
+    view: View, changes: Sequence[tuple[Job, JobSpec]], actor: str, *, keeps_periods: bool
+) -> None:
     """Warn about followers that an edit gives other periods, or no run for some days.
+
+    A move across midnight changes `covers`, but `keeps_periods`.
 
     Raises:
         InvalidDocument: the actor may not edit such a follower, whose team would not notice.
@@ -93,6 +97,8 @@ def check_lost_days(view: View, changes: Sequence[tuple[Job, JobSpec]], actor: s
             reason = f"a dependent that you may not edit follows this job, and then {effect}"
             hint = "ask its owners to give it a schedule of its own first"
             raise InvalidDocument([Problem(field, reason, hint)])
+        if keeps_periods and field == "covers":
+            continue
         reason = f"it follows its upstream, and so {effect}"
         warn(new, Problem(field, reason, f"to keep it as it was, state its {field}"))
 

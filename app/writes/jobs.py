@@ -277,7 +277,8 @@ class Jobs:
             )
             command = self._edits.with_handover(command, present, is_move=is_move)
             changes = changed_followers(self._view, present, spec)
-            check_lost_days(self._view, changes, actor)
+            keeps_periods = is_move and bool(present.spec.covers and spec.covers)
+            check_lost_days(self._view, changes, actor, keeps_periods=keeps_periods)
             derived = tuple(
                 self._edits.derived_edit(dependent, new, is_move=is_move)
                 for dependent, new in with_renamed_dependents(self._view, present, spec, changes)

@@ -27,8 +27,12 @@ COMPARED_FIRES: Final = 60
 """How many of a job's coming periods are looked up in its new schedule."""
 
 
-def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> Handover | None:
+def schedule_handover(
+    view: View, job: Job, spec: JobSpec, now_us: Instant, *, is_move: bool = False
+) -> Handover | None:
     """Return how a job moves to another schedule, zone or `covers`; None if it starts afresh.
+
+    With `is_move`, the edit keeps all periods, so only a run that starts at once is reported.
 
     Raises:
         InvalidDocument: the job's next period would be due before its latest one.
@@ -45,7 +49,7 @@ def schedule_handover(view: View, job: Job, spec: JobSpec, now_us: Instant) -> H
     # An edit that adds `covers` says what the earlier runs have covered too.
     former = job.spec.covers or spec.covers
     if former and (is_retimed or former is not spec.covers):
-        return _period_handover(view, job, spec, former, now_us)
+        return _period_handover(view, job, spec, former, now_us, is_move=is_move)
     return _dropped_day(view, job, spec, now_us) if is_retimed else None
 
 
@@ -104,7 +108,7 @@ def first_undecided_fire(
 
 
 def _period_handover(
-    view: View, job: Job, spec: JobSpec, former: Covers, now_us: Instant
+    view: View, job: Job, spec: JobSpec, former: Covers, now_us: Instant, *, is_move: bool
 ) -> Handover | None:
     """Continue with the first period that is undecided, even if its new time has passed."""
     pending_us = view.next_us(job.id)
@@ -154,7 +158,9 @@ def _period_handover(
             )
         hint = "move the time of day and the time zone in two edits, with a run between them"
         raise InvalidDocument([Problem("timezone", reason, hint)])
-    _describe_next_period(view, edited, handover.decided_us, next_us, now_us)
+    starts_now = next_us is not None and next_us <= now_us
+    if starts_now or not is_move:
+        _describe_next_period(view, edited, handover.decided_us, next_us, now_us)
     return structs.replace(handover, next_us=next_us)
 
 

@@ -46,7 +46,7 @@ class TimedEdits:
         keeps_dates = (job.spec.timezone, job.spec.covers) == (spec.timezone, spec.covers)
         if is_being_disabled and keeps_dates:
             return command
-        handover = self._fires.schedule_handover(job, spec)
+        handover = self._fires.schedule_handover(job, spec, is_move=is_move)
         if handover and not job.enabled:
             handover = structs.replace(handover, next_us=command.next_us)
         if handover is None or is_being_disabled:

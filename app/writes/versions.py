@@ -30,9 +30,11 @@ class Versions:
         self._find_history = find_history
 
     async def rollback(
-        self, ref: str, version: int, *, actor: str, request_id: str
+        self, ref: str, version: int, *, actor: str, request_id: str, is_move: bool = False
     ) -> tuple[Job, int]:
         """Roll a job back to an earlier version. Secrets keep their current values.
+
+        With `is_move`, the caller knows that the rollback only moves fire times.
 
         Returns:
             The job, and the version that it had before the rollback.
@@ -52,6 +54,7 @@ class Versions:
         config.setdefault("window_start", "fixed")
         if config.get("inherits_covers"):  # its upstream may have another value by now
             del config["covers"]
+        had_schedule = any(config["schedule"] in (span.schedule, span.tried) for span in job.past)
         try:
             changed = await self._jobs.update(
                 job.id,
@@ -62,7 +65,7 @@ class Versions:
                 comment=f"rollback to version {version}",
                 said={},
                 is_restored=True,
-                is_move=any(config["schedule"] in (span.schedule, span.tried) for span in job.past),
+                is_move=is_move or had_schedule,
             )
         except InvalidDocument as error:
             message = (

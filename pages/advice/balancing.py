@@ -26,7 +26,7 @@ def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
             )
             name = batch["batch"]
             if console.may("job:update"):
-                effect = "These jobs return to their former start times."
+                effect = "These jobs return to their former start times, and keep any other edits."
                 confirm_button(
                     "Undo", name, effect, partial(_undo_batch, console, name), ":material/undo:"
                 )

@@ -25,6 +25,7 @@ from app.features.advice.plan_calls import (
     midnight_notice,
     request_plan,
     reversal_warning,
+    start_change,
 )
 from engine.core.english import counted
 from pages.advice.balancing import flash_result, undoable_batches
@@ -164,6 +165,7 @@ def _moves(console: Console, plan: types.PlannedNight) -> None:
         )
     columns: list[Column[types.NightMove]] = [
         Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
+        Column("Start", start_change),
         Column("Schedule", itemgetter("current"), is_minor=True),
         Column("New schedule", itemgetter("schedule")),
         *([Column("Covers", _new_covers)] if midnight_notice(plan) else []),

@@ -16,7 +16,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, undo_batch
+from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, in_effect, undo_batch
 from app.features.advice.schemas import (
     BalanceDone,
     BalanceMove,
@@ -72,6 +72,8 @@ async def read_balance(
     peak = int(plan.before.argmax()) if plan.peak_before else 0
     day = peak // _DAY * _DAY
     noted = await run_in_threadpool(versions_by_origin, services.history, *MOVE_KINDS)
+    current = await run_in_threadpool(in_effect, services, noted)
+    undoable = {(version.job_id, version.version) for version in current}
     return fetched(
         request,
         {
@@ -92,7 +94,7 @@ async def read_balance(
                     "moved": batch.moved,
                     "undoable": batch.undoable,
                 }
-                for batch in batches_of(noted, services.view)[:BATCHES_MAX]
+                for batch in batches_of(noted, services.view, undoable)[:BATCHES_MAX]
             ],
         },
     )

@@ -11,6 +11,7 @@ from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
+from analytics.planning.hours import Intervals
 from analytics.planning.night import Night, NightPlan, Replay
 from analytics.planning.replay import DAY, NIGHTS, loads_of
 from app.api.body import read_model
@@ -20,15 +21,15 @@ from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.balance_api import result_document
-from app.features.advice.job_load import demand_of, main_machine, with_steps
+from app.features.advice.job_load import demand_of, machine_of, main_machine, with_steps
 from app.features.advice.midnight import with_followers
 from app.features.advice.observed_order import likely_upstreams
 from app.features.advice.plan_moves import (
     MOVE_KINDS,
     apply_plan,
     batch_versions,
+    in_effect,
     undo_batch,
-    unedited,
 )
 from app.features.advice.plan_schemas import (
     NightMove,
@@ -48,8 +49,10 @@ from app.node.worker_process import WorkerProcess
 from app.writes.job_checks import repository_of
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
+from engine.core.english import counted
+from engine.core.ids import Instant
 from engine.guard.namespace_set import EVERYWHERE
-from engine.history.queries.job_patterns import recent_spans
+from engine.history.queries.job_patterns import RunSpan, recent_spans
 from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
@@ -100,7 +103,7 @@ async def apply_night(request: Request, key: Key) -> Reply[BalanceDone]:
 @router.post("/{batch}/undo", responses=errors(404, 409, 503))
 @needs("job:update")
 async def undo_night(request: Request, batch: str, key: Key) -> Reply[BalanceDone]:
-    """Give the jobs of an applied plan their former times, except for those edited since."""
+    """Give the jobs of an applied plan their former times, except for those rescheduled since."""
     done = await undo_batch(services_of(request), batch, actor_of(request), key)
     return answer(result_document(done))
 
@@ -109,7 +112,8 @@ async def undo_night(request: Request, batch: str, key: Key) -> Reply[BalanceDon
 async def read_night(request: Request, batch: str) -> Reply[NightOutcome]:
     """Compare the real peak after a plan was applied with the predicted one."""
     services = services_of(request)
-    if not (versions := unedited(services, await batch_versions(services, batch))):
+    versions = await run_in_threadpool(in_effect, services, await batch_versions(services, batch))
+    if not versions:
         raise not_found("batch", batch, "use the ID of an applied plan that was not undone")
     return fetched(request, await run_in_threadpool(_outcome, services, versions))
 
@@ -158,7 +162,7 @@ def _offers(
     upstreams = likely_upstreams([*night.jobs, *night.others], jobs)
     # The order of jobs that a plan has spread out says nothing about what they need.
     moves = versions_by_origin(services.history, *MOVE_KINDS, jobs=ids)
-    ids -= {version.job_id for version in unedited(services, moves)}
+    ids -= {version.job_id for version in in_effect(services, moves)}
     fires = {job.name: week.instant(job.fires[0]) for job in (*night.jobs, *night.others)}
     return [
         {"job": name, "version": job.version, "after": after}
@@ -184,7 +188,7 @@ def _plan_document(
             window=window,
             timezone=job.spec.timezone,
             measure=measure,
-            peak=max(plan.after.peaks.get(main_machine(services.view, job), [0])),
+            peak=plan.after.moved_peaks.get(main_machine(services.view, job), 0),
         )
         if (crossed := week.crossed(job, delay)) and crossed.covers:
             move["covers"] = crossed.covers.value
@@ -212,7 +216,8 @@ def _plan_document(
         }
 
     sees_all = services.access.where_unconditional("execution:read") == EVERYWHERE
-    sentences = [_explain(night, plan), _missed_finish(plan, body), _unused_hours(week, body)]
+    sentences = [_explain(night, plan, body), _missed_finish(plan, body)]
+    sentences += [_later_starts(week, body), _unused_hours(week, body)]
     sentences += [] if sees_all else [_PARTIAL_VIEW]
     unmoved = {
         "Not moved, because they queue for a semaphore at any allowed time": plan.queued,
@@ -232,7 +237,7 @@ def _plan_document(
     }
 
 
-def _explain(night: Night, plan: NightPlan) -> str:
+def _explain(night: Night, plan: NightPlan, body: NightRequest) -> str:
     if plan.conflicts:
         remedy = "raise the peak" if night.peak else "pin the jobs concerned"
         if night.has_finish_time:
@@ -245,7 +250,9 @@ def _explain(night: Night, plan: NightPlan) -> str:
             f"{NIGHTS} nights. Only a semaphore enforces a limit."
         )
     if not any(job.delays for job in night.jobs):
-        return "No job can move."
+        has_limits = body.hours or body.finish_by
+        remedy = "" if has_limits else " Give the hours in which jobs may start, or a finish time."
+        return f"No job can move.{remedy}"
     if plan.delays:
         return ""
     order = " in the present order of the jobs" * plan.is_held_by_order
@@ -260,6 +267,16 @@ def _missed_finish(plan: NightPlan, body: NightRequest) -> str:
     fixed = [*plan.out_of_order, *plan.queued]
     cause = f"jobs that cannot move, such as {fixed[0]}" if fixed else "slow runs"
     return f"{1 - share:.0%} of recent nights would end after {body.finish_by}, because of {cause}."
+
+
+def _later_starts(week: PlannedWeek, body: NightRequest) -> str:
+    """Say which selected jobs the share of nights done by `finish_by` does not include."""
+    if not (names := week.starting_after_finish):
+        return ""
+    return (
+        f"The nights done by {body.finish_by} leave out {counted(len(names), 'job')} with a later "
+        f"start, such as {names[0]}. To move a job earlier, name it and give hours."
+    )
 
 
 def _unused_hours(week: PlannedWeek, body: NightRequest) -> str:
@@ -289,18 +306,28 @@ def _outcome(services: Services, versions: list[RecordedVersion]) -> NightOutcom
     # A move takes effect only after the run whose new time has already passed.
     switches = (span.until_us for job in moved for span in job.past[-1:])
     since_us = min(at_us + DAY_US, max(switches, default=at_us) + week.slot_us)
+    period = since_us, since_us + 7 * DAY_US
+    moved_ids = [job.id for job in with_followers(services.context.view, *moved)]
+    moved_runs = recent_spans(services.history, moved_ids, *period, FIRES_MAX).values()
+    while_moved = Intervals([_interval(run) for own in moved_runs for run in own])
     for machine in outcome["predicted"]:
         ids = [
             job.id
             for owner in services.view.jobs()
             for job in with_steps(owner)
-            if week.machine(job) == machine
+            if machine_of(services.view, job) == machine
         ]
-        runs = recent_spans(services.history, ids, since_us, since_us + 7 * DAY_US, FIRES_MAX)
-        if loads := loads_of(
-            (run.start_us, run.start_us + run.length_us, demand_of(run, outcome["measure"]))
+        runs = recent_spans(services.history, ids, *period, FIRES_MAX)
+        loads = loads_of(
+            (*_interval(run), demand_of(run, outcome["measure"]))
             for own in runs.values()
             for run in own
-        ):
-            outcome["measured"][machine] = max(loads.values())
+        )
+        if counted_loads := [load for at, load in loads.items() if at in while_moved]:
+            outcome["measured"][machine] = max(counted_loads)
     return outcome
+
+
+def _interval(run: RunSpan) -> tuple[Instant, Instant]:
+    """Return a run's start and end. One that took no measurable time still counts."""
+    return run.start_us, run.start_us + max(1, run.length_us)

@@ -21,6 +21,7 @@ DEPENDENCY_EFFECT: Final = (
     "Each of these jobs will wait for the earlier one, and be skipped if that one fails."
 )
 TIMEOUT_S: Final = 180.0
+_CRON_FIELDS: Final = 5
 
 
 def request_plan(client: ApiClient, **fields: object) -> types.PlannedNight:
@@ -78,6 +79,22 @@ def reversal_warning(night: types.PlannedNight) -> str:
         "results of an earlier one may then get old data."
     )
     return f"{warning} The first {listed:,} are listed." if listed < total else warning
+
+
+def start_change(move: types.NightMove) -> str:
+    """Return a move's old and new time of day, or "" if a schedule does not have exactly one.
+
+    >>> start_change({"current": "0 1 * * *", "schedule": "55 1 * * 1-5"})
+    '01:00 → 01:55'
+    >>> start_change({"current": "0 1,13 * * *", "schedule": "5 1,13 * * *"})
+    ''
+    """
+    times = []
+    for fields in (move["current"].split(), move["schedule"].split()):
+        if not (len(fields) == _CRON_FIELDS and fields[0].isdecimal() and fields[1].isdecimal()):
+            return ""
+        times.append(f"{int(fields[1]):02}:{int(fields[0]):02}")
+    return " → ".join(times)
 
 
 def midnight_notice(night: types.PlannedNight) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from typing import Final
 
 from msgspec import structs
@@ -11,12 +11,15 @@ from starlette.concurrency import run_in_threadpool
 
 from app.api.job_lookup import find_job
 from app.api.problems import Refusal, invalid, not_found
+from app.features.advice.changeover import Retiming, reversed_pair
 from app.features.advice.midnight import crossing_obstacle, period_pairs, with_followers
 from app.features.advice.plan_schemas import NightMove
+from app.features.advice.planned_week import name_of
 from app.features.canaries.trials import move_conflicts, move_obstacle
 from app.features.executions.queries import catch_up
 from app.features.jobs.rescheduling import (
     BatchResult,
+    RestoredFields,
     StartChange,
     apply_moves,
     batch_name,
@@ -26,9 +29,14 @@ from app.features.jobs.rescheduling import (
 from app.node.services import Services
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId, sub_request_id
-from engine.history.queries.version_origins import RecordedVersion, versions_by_origin
+from engine.history.queries.version_origins import (
+    RecordedVersion,
+    version_configs,
+    versions_by_origin,
+)
+from engine.model.jobs.document import job_document
 from engine.model.jobs.following import with_upstream_timing
-from engine.model.jobs.job import Job, JobSpec, WindowStart
+from engine.model.jobs.job import Document, Job, JobSpec, WindowStart
 from engine.model.jobs.origin import OriginKind, PredictedPeak, VersionOrigin
 from engine.state.view import View
 from engine.timing.moves import CHECKED_FIRES, SplicedSchedule, switch_time
@@ -39,6 +47,7 @@ from engine.timing.zones import find_zone
 PLAN: Final = "plan"
 """The start of the ID of a plan's batch."""
 MOVE_KINDS: Final = (OriginKind.BALANCE, OriginKind.PLAN)
+_MOVED_FIELDS: Final[tuple[str, ...]] = ("schedule", "window", "window_start", "covers")
 
 
 async def batch_versions(services: Services, batch: str) -> list[RecordedVersion]:
@@ -52,7 +61,7 @@ async def apply_plan(
 ) -> BatchResult:
     """Apply all moves or none. A repeated request completes one that was interrupted."""
     batch, gate, view = batch_name(key, PLAN), services.gate, services.view
-    applied = unedited(services, await batch_versions(services, batch))
+    applied = await run_in_threadpool(in_effect, services, await batch_versions(services, batch))
     changes = await run_in_threadpool(
         _checked, services, moves, batch, {version.job_id for version in applied}
     )
@@ -66,32 +75,70 @@ async def apply_plan(
 
 
 async def undo_batch(services: Services, batch: str, actor: str, key: str) -> BatchResult:
-    """Give the jobs of a plan or balancing their former times, unless they were edited since."""
+    """Give the jobs of a plan or balancing their former times, if they still have its times."""
     if not (versions := await batch_versions(services, batch)):
         raise not_found(
             "batch", batch[:60], "use one of the `batches` listed by GET /api/v1/balance"
         )
-    if versions[0].origin.kind is OriginKind.PLAN:
-        await run_in_threadpool(_check_undo, services, versions)
-    gate, view = services.gate, services.view
-    return await undo_moves(gate, view, versions, batch=batch, actor=actor, request_id=key)
+    undo = partial(undo_moves, services.gate, services.view, versions, batch=batch)
+    if versions[0].origin.kind is not OriginKind.PLAN:
+        return await undo(actor=actor, request_id=key)
+    edited, restored = await run_in_threadpool(_checked_undo, services, versions)
+    done = await undo(actor=actor, request_id=key, edited=edited)
+    for skipped in done.skipped:
+        if skipped["job_id"] in restored:
+            skipped["reason"] = "it already has its former time"
+    return done
 
 
-def _check_undo(services: Services, versions: Sequence[RecordedVersion]) -> None:
-    """Refuse to undo a plan if a dependent would then wait for a different run."""
-    former = {
-        version.job_id: services.queries.versions(version.job_id)[1]["config"]["schedule"]
-        for version in unedited(services, versions)
-    }
-    _check_dependencies(services, former)
+def _checked_undo(
+    services: Services, versions: Sequence[RecordedVersion]
+) -> tuple[dict[JobId, RestoredFields], set[JobId]]:
+    """Return the fields to restore in edited jobs, and the jobs that have their former times.
+
+    Raises:
+        Refusal: the undo would change the order of the jobs.
+    """
+    jobs = {job.id: job for each in versions if (job := services.view.job(each.job_id))}
+    planned = {version.job_id for version in in_effect(services, versions)}
+    before = [(each.job_id, each.version - 1) for each in versions if each.job_id in jobs]
+    retimings, edited, restored = [], {}, set()
+    for (job_id, number), config in version_configs(services.history, before).items():
+        job = jobs[job_id]
+        retimings.append(Retiming(job, config["schedule"], is_skipped=job_id not in planned))
+        if job_id in planned and job.version != number + 1:
+            values = {name: config[name] for name in _MOVED_FIELDS if name in config}
+            edited[job_id] = RestoredFields(job.version, values)
+        elif _has_times_of(job, config):
+            restored.add(job_id)
+    _check_order(services, retimings)
+    return edited, restored
 
 
-def unedited(services: Services, versions: Sequence[RecordedVersion]) -> list[RecordedVersion]:
-    return [
-        version
+def in_effect(services: Services, versions: Sequence[RecordedVersion]) -> list[RecordedVersion]:
+    """Return each job's newest move that still applies, among versions that are newest first.
+
+    Any edit ends a move of a balancing. That of a plan lasts while the job keeps its times.
+    """
+    jobs = {job.id: job for each in versions if (job := services.view.job(each.job_id))}
+    versions = [version for version in versions if version.job_id in jobs]
+    superseded = [
+        (version.job_id, version.version)
         for version in versions
-        if (job := services.view.job(version.job_id)) and job.version == version.version
+        if version.origin.kind is OriginKind.PLAN and version.version < jobs[version.job_id].version
     ]
+    configs = version_configs(services.history, superseded)
+    found: dict[JobId, RecordedVersion] = {}
+    for version in versions:
+        job, config = jobs[version.job_id], configs.get((version.job_id, version.version))
+        if job.version == version.version or (config and _has_times_of(job, config)):
+            found.setdefault(job.id, version)
+    return [*found.values()]
+
+
+def _has_times_of(job: Job, config: Document) -> bool:
+    document = job_document(job)
+    return all(document.get(name) == config.get(name) for name in (*_MOVED_FIELDS, "timezone"))
 
 
 def _checked(
@@ -120,7 +167,8 @@ def _checked(
             )
         )
     if not applied:
-        _check_dependencies(services, {change.job_id: change.schedule for change in changes})
+        pairs = zip(jobs, changes, strict=True)
+        _check_order(services, [Retiming(job, change.schedule) for job, change in pairs])
     return changes
 
 
@@ -140,6 +188,23 @@ def _midnight_obstacle(view: View, job: Job, new: JobSpec, now_us: Instant) -> s
     if (pairs := period_pairs(view, job, new, now_us)) is None:
         return "a run would cover another period"
     return next(move_conflicts(view, job, pairs, 0, now_us, {job.id}), "")
+
+
+def _check_order(services: Services, retimings: Sequence[Retiming]) -> None:
+    """Refuse new schedules that would break a declared or an observed order."""
+    schedules = {each.job.id: each.schedule for each in retimings if not each.is_skipped}
+    _check_dependencies(services, schedules)
+    if (pair := reversed_pair(services, retimings)) is None:
+        return
+    first, later = (name_of(each.job) for each in pair)
+    if skipped := next((name_of(each.job) for each in pair if each.is_skipped), None):
+        reason = (
+            f"it would no longer follow {first}, because {skipped} was rescheduled since the plan; "
+            f"give {skipped} its planned or its former time, and try again"
+        )
+    else:
+        reason = f"its next run would not follow {first}; try again after tonight's runs"
+    raise _conflict(later, reason)
 
 
 def _check_dependencies(services: Services, schedules: Mapping[JobId, str]) -> None:
@@ -183,7 +248,7 @@ def _check_dependencies(services: Services, schedules: Mapping[JobId, str]) -> N
             before, after = awaited(*map(view.fires, link)), awaited(*map(moved, link))
             if any(old != new for old, new in zip(before, after, strict=False)):
                 raise _conflict(
-                    f"{job.namespace}/{job.name}",
+                    name_of(job),
                     "a job of its chain would wait for a different run; try again after tonight's "
                     "runs, or plan again if one of them was edited",
                 )

@@ -44,7 +44,7 @@ class NightMove(ResponseModel):
     timezone: str
     measure: Measure
     peak: float
-    """The predicted peak of the job's machine or target."""
+    """The predicted peak of the job's machine or target while the moved jobs run."""
     covers: NotRequired[str]
     """For a move across midnight, the `covers` with which each run keeps its period."""
 
@@ -69,7 +69,7 @@ class ReplayedNights(ResponseModel):
     """How the last four weeks would have gone."""
 
     peaks: dict[str, float]
-    """The highest peak of each machine or target."""
+    """The highest peak of each machine or target, in the hours of the jobs that may move."""
     deadlines: dict[str, float]
     """The share of nights in which each alert rule's deadline was met."""
     end: str
@@ -114,7 +114,7 @@ class PlannedNight(ResponseModel):
 
 
 class NightOutcome(ResponseModel):
-    """The peak load of each machine or target, for applied moves."""
+    """The peak load of each machine or target while the jobs of an applied plan run."""
 
     measure: Measure
     predicted: dict[str, float]

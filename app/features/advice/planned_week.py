@@ -16,8 +16,20 @@ from analytics.planning.problem import SLOTS
 from analytics.planning.replay import DAY, NIGHTS
 from app.api.problems import invalid
 from app.features.advice.clock_changes import ClockChanges
-from app.features.advice.job_load import demand_of, machine_of, starts_others, steps_of, with_steps
-from app.features.advice.midnight import across_midnight, crossing_obstacle, period_pairs
+from app.features.advice.job_load import (
+    demand_of,
+    machine_of,
+    main_machine,
+    starts_others,
+    steps_of,
+    with_steps,
+)
+from app.features.advice.midnight import (
+    across_midnight,
+    crossing_obstacle,
+    period_pairs,
+    with_followers,
+)
 from app.features.advice.plan_schemas import NightRequest
 from app.features.advice.step_runs import coming_step_runs
 from app.features.canaries.trials import move_conflicts
@@ -36,6 +48,7 @@ from engine.timing.closures import ClosedRule
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.moves import find_move
 from engine.timing.parse import Timing, has_fixed_start
+from engine.timing.periods import Covers
 from engine.timing.shift import moved, times_of_day
 from engine.timing.zones import find_zone
 
@@ -65,6 +78,8 @@ class PlannedWeek:
         notes: the jobs that stay in place, are left out or cannot use all hours, by reason.
         start_minutes: the minutes of the day at which a selected job may start.
         midnight_reasons: how many jobs cannot cross midnight, by reason.
+        starting_after_finish: the selected jobs that start after `finish_by`, and so have no part
+            in that deadline.
     """
 
     def __init__(
@@ -91,11 +106,12 @@ class PlannedWeek:
         self.neighbors: dict[str, Job] = {}
         self.start_minutes: set[int] = set()
         self.midnight_reasons = Counter[str]()
+        self.starting_after_finish: list[str] = []
         self._workflows: dict[str, str] = {}
         self._crossing_obstacles: dict[str, str] = {}
         self._fires: dict[str, list[Instant]] = {}
         self._observed: dict[str, list[RunSpan]] = {}
-        self.machine = partial(machine_of, services.view)
+        self._workflow_machines: dict[str, str] = {}
         self._moved = cache(moved)
         self._clock_changes = cache(partial(ClockChanges, start_us=self._start_us))
         self._checked: dict[object, bool] = {}
@@ -106,6 +122,10 @@ class PlannedWeek:
         for job in reversed(self.jobs.values()):  # a job can lead only if its followers can
             if job.id in self._selected and self._may_lead(job):
                 self._leading.add(job.id)
+
+    def machine(self, job: Job) -> str:
+        """Return where a job causes load. A workflow only does if its steps have no runs."""
+        return self._workflow_machines.get(job.id) or machine_of(self._services.view, job)
 
     def instant(self, slot: float) -> Instant:
         return self._start_us + round(slot * self.slot_us)
@@ -228,6 +248,11 @@ class PlannedWeek:
         ]
         first_us = min(planned.delays, default=0) * self.slot_us
         times = [self._slot(self._finish_after(job, at + first_us)) for at in self._fires[job.id]]
+        is_finish_far = (times[0] - planned.fires[0]) * self.slot_us > DAY_US // 2
+        moves_into_hours = bool(planned.delays and self._request.hours)
+        if is_finish_far and not (moves_into_hours or inherited):
+            self.starting_after_finish.append(planned.name)
+            return planned
         if planned.delays or inherited:
             deadline = {name: inherited[0] if inherited else times}
             return replace(planned, deadlines=planned.deadlines | deadline)
@@ -360,6 +385,7 @@ class PlannedWeek:
             [job.id for job in pending if is_step(job.id) or not job.spec.has_schedule],
             {job.id: (job, steps[job.id]) for job in selected if steps[job.id]},
         )
+        pending += self._workflows_without_step_runs(selected, shared)
         for job in pending:
             if job.id not in self._fires:
                 pending += filter(None, map(self._services.view.job, job.spec.depends_on))
@@ -376,6 +402,22 @@ class PlannedWeek:
                     self.notes["Left out, with no run expected in the coming week"].append(
                         name_of(job)
                     )
+
+    def _workflows_without_step_runs(
+        self, selected: Sequence[Job], machines: Collection[str]
+    ) -> Iterator[Job]:
+        """Yield the workflows that count as one job on their steps' machine, as after an import."""
+        view = self._services.view
+        for job in {each.id: each for each in (*view.jobs(), *selected)}.values():
+            is_scheduled = job.spec.has_schedule and (job.enabled or job.id in self._selected)
+            if not (job.spec.is_workflow and is_scheduled):
+                continue
+            has_step_runs = any(self._observed.get(step.id) for step in steps_of(view, job))
+            if not has_step_runs and (machine := main_machine(view, job)) in machines:
+                self._workflow_machines[job.id] = machine
+                reason = "Counted as one job, because their steps had no runs in the last week"
+                self.notes[reason].append(name_of(job))
+                yield job
 
     def _observed_runs(
         self, ids: list[str], workflows: dict[str, tuple[Job, list[Job]]]
@@ -463,6 +505,10 @@ class PlannedWeek:
         }
         reason = next(filter(reasons.get, reasons), "")
         candidates = self._candidates(job, times) if times and not reason else []
+        if any(delay < 0 for delay in candidates) and self._covers_current_day(job):
+            candidates = [delay for delay in candidates if delay >= 0]
+            note = "Not moved earlier, because they would see less of their day"
+            self.notes[note].append(name_of(job))
         delays = [delay for delay in candidates if not delay or self._allows(job, delay, length_us)]
         if not self._request.jobs and min(map(abs, delays or candidates), default=0) > DISTANCE_MAX:
             reason, delays = "they run far from these hours and were not named", []
@@ -474,6 +520,10 @@ class PlannedWeek:
             reason = reason or (other if are_hours_too_short else "no other time is allowed")
             self.notes[f"Not moved, because {reason}"].append(name_of(job))
         return delays if any(delays) else []
+
+    def _covers_current_day(self, job: Job) -> bool:
+        """Return whether a job or one of its followers works on a day that has not ended yet."""
+        return any(each.spec.covers is Covers.DAY for each in with_followers(self._view, job))
 
     def _note_limits(self, job: Job, minute: int, candidates: list[int], delays: list[int]) -> None:
         """Record when a job may start, and why it may not use the rest of its hours."""

@@ -1,12 +1,13 @@
 """Applies and undoes load-balancing schedule changes as new versions of many jobs.
 
-Jobs that were edited in the meantime are left unchanged.
+Jobs that were edited in the meantime are left unchanged, unless the caller of an undo says which
+of their fields to restore.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, NotRequired, TypedDict
 
@@ -17,7 +18,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId, sub_request_id
 from engine.history.queries.version_origins import RecordedVersion
 from engine.model.jobs.document import job_document
-from engine.model.jobs.origin import VersionOrigin
+from engine.model.jobs.job import Document
+from engine.model.jobs.origin import OriginKind, VersionOrigin
 from engine.state.view import View
 from engine.timing.periods import Covers
 
@@ -35,6 +37,13 @@ class StartChange(NamedTuple):
     window: str
     origin: VersionOrigin
     covers: Covers | None = None
+
+
+class RestoredFields(NamedTuple):
+    """The former values of a job's fields, for the version that the caller saw."""
+
+    version: int
+    values: Document
 
 
 class ChangedJob(TypedDict):
@@ -57,7 +66,7 @@ class BatchResult:
 
 @dataclass(slots=True)
 class MoveBatch:
-    """A set of schedule changes applied together. `undoable` counts jobs not edited since."""
+    """Schedule changes applied together. `undoable` counts the jobs that an undo restores."""
 
     name: str
     at_us: Instant
@@ -140,18 +149,20 @@ async def undo_moves(
     actor: str,
     request_id: str,
     dry_run: bool = False,
+    edited: Mapping[JobId, RestoredFields] | None = None,
 ) -> BatchResult:
     """Undo a bulk schedule change by rolling back each job, skipping jobs edited since.
 
     With `dry_run`, only list the jobs that would be rolled back and the versions that they would
-    get.
+    get. The jobs in `edited` get those fields back, and keep their other edits.
     """
     done = BatchResult(batch)
     for version in noted:
         name = f"{version.namespace}/{version.job_name}"
         job, part = view.job(version.job_id), sub_request_id(request_id, version.job_id)
         is_as_left = job is not None and job.version == version.version
-        if job is None or not (is_as_left or gate.proposer.earlier_result(part)):
+        fields = (edited or {}).get(version.job_id)
+        if job is None or not (is_as_left or fields or gate.proposer.earlier_result(part)):
             reason = "it was deleted" if job is None else "it was edited since"
             _skip(done, version.job_id, name, reason)
             continue
@@ -159,11 +170,23 @@ async def undo_moves(
             done.changed.append({"job_id": job.id, "job": name, "version": job.version + 1})
             continue
         try:
-            changed, _ = await gate.versions.rollback(
-                job.id, version.version - 1, actor=actor, request_id=part
-            )
-        except Refused as error:
-            _skip(done, job.id, name, error.message)
+            if fields:
+                changed = await gate.jobs.update(
+                    job.id,
+                    job_document(job) | fields.values,
+                    actor=actor,
+                    request_id=part,
+                    if_version=fields.version,
+                    comment=f"start time of version {version.version - 1}",
+                    is_move=True,
+                )
+            else:
+                is_move = version.origin.kind is OriginKind.PLAN
+                changed, _ = await gate.versions.rollback(
+                    job.id, version.version - 1, actor=actor, request_id=part, is_move=is_move
+                )
+        except (Refused, InvalidDocument) as error:
+            _skip(done, job.id, name, error.message if isinstance(error, Refused) else str(error))
             continue
         done.changed.append(
             {
@@ -176,15 +199,21 @@ async def undo_moves(
     return done
 
 
-def batches_of(noted: Iterable[RecordedVersion], view: View) -> list[MoveBatch]:
-    """Group job versions by bulk schedule change, newest first, if any can be undone."""
+def batches_of(
+    noted: Iterable[RecordedVersion], view: View, in_effect: Collection[tuple[JobId, int]] = ()
+) -> list[MoveBatch]:
+    """Group job versions by bulk schedule change, newest first, if any can be undone.
+
+    A job's newest version can, and so can those in `in_effect`, by job and number.
+    """
     batches: dict[str, MoveBatch] = {}
     for version in noted:
         name, note = version.origin.batch, version.origin.note
         batch = batches.setdefault(name, MoveBatch(name, version.at_us, version.by, note))
         batch.moved += 1
         job = view.job(version.job_id)
-        batch.undoable += job is not None and job.version == version.version
+        is_newest = job is not None and job.version == version.version
+        batch.undoable += is_newest or (version.job_id, version.version) in in_effect
     return [batch for batch in batches.values() if batch.undoable]
 
 

@@ -2873,7 +2873,9 @@ class AsyncNight(AsyncAsking):
         return result
 
     async def undo(self, batch: str, *, idempotency_key: str | None = None) -> types.BalanceDone:
-        """Give the jobs of an applied plan their former times, except for those edited since."""
+        """Give the jobs of an applied plan their former times, except for those rescheduled
+        since.
+        """
         result: types.BalanceDone = await self._asks(
             "POST", f"/api/v1/night/{batch}/undo", key=idempotency_key
         )

@@ -2831,7 +2831,9 @@ class Night(Asking):
         return result
 
     def undo(self, batch: str, *, idempotency_key: str | None = None) -> types.BalanceDone:
-        """Give the jobs of an applied plan their former times, except for those edited since."""
+        """Give the jobs of an applied plan their former times, except for those rescheduled
+        since.
+        """
         result: types.BalanceDone = self._asks(
             "POST", f"/api/v1/night/{batch}/undo", key=idempotency_key
         )

@@ -6715,7 +6715,7 @@ class NightMove(TypedDict):
     timezone: str
     measure: Literal["jobs", "cpu", "memory"]
     peak: float
-    """The predicted peak of the job's machine or target."""
+    """The predicted peak of the job's machine or target while the moved jobs run."""
     covers: NotRequired[str]
     """For a move across midnight, the `covers` with which each run keeps its period."""
 
@@ -6727,7 +6727,7 @@ class NightMoves(TypedDict):
 
 
 class NightOutcome(TypedDict):
-    """The peak load of each machine or target, for applied moves."""
+    """The peak load of each machine or target while the jobs of an applied plan run."""
 
     measure: Literal["jobs", "cpu", "memory"]
     predicted: dict[str, float]
@@ -8926,7 +8926,7 @@ class ReplayedNights(TypedDict):
     """How the last four weeks would have gone."""
 
     peaks: dict[str, float]
-    """The highest peak of each machine or target."""
+    """The highest peak of each machine or target, in the hours of the jobs that may move."""
     deadlines: dict[str, float]
     """The share of nights in which each alert rule's deadline was met."""
     end: str

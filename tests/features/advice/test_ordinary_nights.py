@@ -157,3 +157,122 @@ async def test_the_orders_of_adopted_chains_are_offered_as_dependencies(pipeline
         for step, earlier in (("report", "transform"), ("transform", "extract"))
         for source in ("sales", "stock")
     ]
+
+
+async def apply_times(pipeline, status=None, **times):
+    """Apply a plan that moves jobs to these times, such as extract="01:30"."""
+    fields = {"current": "", "window": "0s", "timezone": "", "measure": "jobs", "peak": 1}
+    moves = [
+        fields | {"job": job, "version": 1, "schedule": f"{int(time[3:])} {int(time[:2])} * * *"}
+        for job, time in times.items()
+    ]
+    return await pipeline.call("night/apply", {"moves": moves}, status=status)
+
+
+def schedules_of(pipeline):
+    return {job.name: job.spec.schedule for job in pipeline.view.jobs()}
+
+
+async def test_a_plan_waits_if_its_first_night_would_reverse_two_jobs(pipeline):
+    await pipeline.add("extract", "0 22 * * *")
+    await pipeline.add("report", "30 23 * * *")
+    pipeline.run_until("10 19:30")
+    error = await apply_times(pipeline, 409, extract="19:00", report="20:55")
+    assert "default/report: its next run would not follow default/extract" in error["message"]
+    pipeline.run_until("10 21:00")
+    await apply_times(pipeline, extract="19:00", report="20:55")
+    pipeline.run_until("11 23:59")
+    assert pipeline.done == ["extract/10", "report/10", "extract/11", "report/11"]
+
+
+async def test_an_undo_waits_if_it_would_start_ordered_jobs_at_once(pipeline):
+    await pipeline.add_periods("extract", "0 20 * * *", covers="day")
+    await pipeline.add_periods("report", "0 21 * * *", covers="day")
+    batch = (await apply_times(pipeline, extract="22:00", report="23:00"))["batch"]
+    pipeline.run_until("11 21:30")
+    await pipeline.call(f"night/{batch}/undo", {}, status=409)
+    pipeline.run_until("11 23:30")
+    await pipeline.call(f"night/{batch}/undo", {})
+
+
+async def planned_pair(pipeline):
+    await pipeline.add("extract", "0 1 * * *")
+    await pipeline.add("report", "0 2 * * *")
+    return (await apply_times(pipeline, extract="02:10", report="02:55"))["batch"]
+
+
+async def test_an_undo_restores_the_times_of_edited_jobs_and_keeps_their_edits(pipeline):
+    batch = await planned_pair(pipeline)
+    await pipeline.edit("extract", description="edited")
+    assert [each["undoable"] for each in (await pipeline.call("balance"))["batches"]] == [2]
+    assert (await pipeline.call(f"night/{batch}/undo", {}))["skipped"] == []
+    assert schedules_of(pipeline) == {"extract": "0 1 * * *", "report": "0 2 * * *"}
+    assert (await pipeline.call("jobs/default/extract"))["description"] == "edited"
+    assert (await pipeline.call("balance"))["batches"] == []
+    skipped = (await pipeline.call(f"night/{batch}/undo", {}))["skipped"]
+    assert [job["reason"] for job in skipped] == ["it already has its former time"] * 2
+
+
+async def test_moves_that_keep_all_periods_cause_no_warnings(pipeline):
+    await pipeline.add_periods("a", "0 23 * * *", covers="day")
+    await pipeline.add_periods("follower", dependencies=["a"])
+    _, batch = await plan_and_apply(pipeline, hours="01:00-02:00")
+    assert pipeline.warnings == ""
+    await pipeline.call(f"night/{batch}/undo", {})
+    assert pipeline.warnings == ""
+
+
+async def test_a_plan_without_windows_or_hours_asks_for_them(pipeline):
+    await pipeline.add("a", "0 2 * * *")
+    assert "Give the hours" in (await pipeline.call("night/plan", {}))["why"]
+
+
+async def test_an_undo_moves_no_job_past_one_that_was_rescheduled_since(pipeline):
+    batch = await planned_pair(pipeline)
+    await pipeline.edit("extract", schedule="15 2 * * *")
+    error = await pipeline.call(f"night/{batch}/undo", {}, status=409)
+    assert "default/extract was rescheduled" in error["message"]
+    await pipeline.edit("extract", schedule="30 0 * * *")
+    assert len((await pipeline.call(f"night/{batch}/undo", {}))["skipped"]) == 1
+    assert schedules_of(pipeline) == {"extract": "30 0 * * *", "report": "0 2 * * *"}
+
+
+@pytest.mark.parametrize("limit", [{}, {"peak": 1}])
+async def test_a_busy_afternoon_does_not_hide_the_peak_of_the_night(pipeline, limit):
+    for name in "abc":
+        await pipeline.add(name, "0 1 * * *")
+    for name in "uvwxyz":
+        await pipeline.add(name, "0 15 * * *")
+    plan, batch = await plan_and_apply(pipeline, hours="01:00-05:00", jobs=[*"abc"], **limit)
+    assert [*plan["before"]["peaks"].values(), *plan["after"]["peaks"].values()] == [3, 1]
+    pipeline.run_until("12 18:00")
+    outcome = await pipeline.call(f"night/{batch}")
+    assert outcome["predicted"] == outcome["measured"] == plan["after"]["peaks"]
+
+
+@pytest.mark.parametrize("jobs", [[], ["single"]])
+async def test_a_workflow_whose_steps_have_no_runs_counts_as_one_job(pipeline, jobs):
+    step = {"type": "http", "config": {"url": TARGET + "load"}}
+    workflow = {"type": "workflow", "workflow": {"nodes": {"load": step}}}
+    document = {"name": "flow", "schedule": "0 2 * * *", "enabled": True, "dispatch": workflow}
+    await pipeline.call("jobs", document)
+    await pipeline.add("single", "0 2 * * *")
+    plan, _ = await plan_and_apply(pipeline, hours="02:00-03:00", jobs=jobs)
+    assert [*plan["before"]["peaks"].values(), *plan["after"]["peaks"].values()] == [2, 1]
+
+
+async def test_a_job_that_covers_the_current_day_is_not_moved_earlier(pipeline):
+    for name in "abc":
+        await pipeline.add_periods(name, "55 23 * * *", covers="day")
+    plan = await pipeline.call("night/plan", {"hours": "22:00-23:56"})
+    assert all(move["schedule"] == "56 23 * * *" for move in plan["moves"])
+    assert len(plan["notes"]["Not moved earlier, because they would see less of their day"]) == 3
+
+
+@pytest.mark.parametrize("window", ["0s", "30m"])
+async def test_a_plan_names_the_jobs_that_start_after_the_finish_time(pipeline, window):
+    await pipeline.add("extract", "0 1 * * *")
+    await pipeline.add("report", "0 5 * * *", window=window)
+    why = (await pipeline.call("night/plan", {"finish_by": "04:00"}))["why"]
+    assert "The nights done by 04:00 leave out 1 job with a later start" in why
+    assert "default/report" in why

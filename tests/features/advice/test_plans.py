@@ -52,7 +52,7 @@ async def test_a_plan_waits_if_only_the_dependent_could_still_move_tonight(pipel
 
 async def test_an_undo_does_not_tear_a_chain_apart(pipeline):
     done = await pipeline.call("night/apply", await planned_chains(pipeline, "03:00-04:00"))
-    await pipeline.call("jobs/default/a1", {"timeout": "1h"}, method="PATCH")
+    await pipeline.call("jobs/default/a1", {"schedule": "0 3 * * 1-6"}, method="PATCH")
     await pipeline.call("balance/undo", {"batch": done["batch"]}, status=409)
 
 
