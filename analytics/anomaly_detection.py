@@ -93,9 +93,9 @@ def watch(
     for series, by_hour in ((runs, runs if hours is None else hours), *metrics):
         own = [finding for finding in known if finding.metric == series.metric]
         if own or goal_of(series).has_bound or not is_negligible(series):
-            series = with_accepted_levels(series, own)  # noqa: PLW2901  # the same runs
+            accepted = with_accepted_levels(series, own)
             found += _watch_series(
-                job_id, series, by_hour, own, now_us, is_hourly, replayed_since_us
+                job_id, accepted, by_hour, own, now_us, is_hourly, replayed_since_us
             )
         if is_reported(series.metric):
             still_open = [finding for finding in own if _is_open(finding)]
@@ -155,7 +155,7 @@ def _watch_series(
         )
     ]
     if is_reported(runs.metric):
-        # A metric's sudden change lasts by itself, so only a gradual one needs another anomaly.
+        # The anomaly of a sudden change stays open, so only a gradual one needs this detector.
         sudden = [old for old in [*reports, *known] if old.detector == OUTLIER_DETECTOR]
         reports = [new for new in reports if _is_known(new, known) or not _repeats(new, sudden)]
     # A change that has ended still explains the outliers of its time.

@@ -19,7 +19,7 @@ from engine.core.clock import DAY_US, HOUR_US, WEEK_US
 WINDOW: Final = 100
 PERIODS: Final = 6
 HABIT_SHARE: Final = 0.5
-"""What happened at this time in that share of the earlier weeks or days is a habit."""
+"""A zero or a repeat is a habit if this share of the earlier weeks had one at that time."""
 OFTEN: Final = 0.08
 """A metric is often zero if it dropped to zero in this share of the earlier runs."""
 FIRST_RUNS: Final = 10

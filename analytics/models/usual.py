@@ -43,7 +43,7 @@ TOLERANCE_US: Final = 90 * 60_000_000
 
 
 class Usual(NamedTuple):
-    """What is usual for each run. A run with too little history has NaN.
+    """The usual values of each run. A run with too little history has NaN.
 
     Attributes:
         level: the median of the `window` runs before it, without their daily and weekly pattern.

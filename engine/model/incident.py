@@ -154,7 +154,7 @@ class Incident(Record, frozen=True, kw_only=True):
 
     @property
     def identity(self) -> IncidentIdentity:
-        """What the incident is about."""
+        """The problem that the incident is about."""
         return self.recorded_identity or identity_from_key(self.key, self.affected or self.jobs)
 
     @property

@@ -11,7 +11,7 @@ from engine.core.value import Value
 
 
 class Topic(StrEnum):
-    """What an incident is about. The comments name the fields that a topic uses besides `job`."""
+    """The kind of problem. The comments name the fields that a topic uses besides `job`."""
 
     FAILED = "failed"  # `subject` is a target that does not respond; `fingerprint`
     LOST = "lost"  # runs were skipped for the reason in `subject`; `fingerprint`
@@ -37,7 +37,7 @@ class Topic(StrEnum):
 
 
 class IncidentIdentity(Value, frozen=True, kw_only=True):
-    """What an incident is about. Alerts with the same identity belong to the same incident.
+    """The problem of an incident. Alerts with the same identity belong to the same incident.
 
     Attributes:
         rule: the key of the alert rule that defines the problem, and that alone reports it.

@@ -59,7 +59,7 @@ class StepOptions(CommandOptions, total=False):
     semaphores: Sequence[str]
     on_full: str
     metrics: Mapping[str, Mapping[str, Any]]
-    """What is good for the numbers that the step returns, such as `{"auc": {"at_least": 0.8}}`."""
+    """The goals for the numbers that the step returns, such as `{"auc": {"at_least": 0.8}}`."""
 
 
 class PipelineOptions(CommandOptions, total=False):

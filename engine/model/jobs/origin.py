@@ -13,7 +13,7 @@ COMMENT_MAX: Final = 500
 
 
 class OriginKind(StrEnum):
-    """What made a job version. An `EDIT` is any change that no feature looks up again."""
+    """The feature that made a job version. An `EDIT` is a change that no feature looks up again."""
 
     EDIT = "edit"
     RECOMMENDATION = "recommendation"
