@@ -237,6 +237,9 @@ class Grouper:
                 return alert._replace(identity=member.identity)
         if self._is_separate(alert):
             return alert._replace(group=None, has_other_cause=alert.kind is AlertKind.FAILED)
+        for member in reversed(earlier):
+            if not member.ended_us and self._may_be_reworded(member, alert):
+                return alert._replace(identity=member.identity, group=None, has_other_cause=True)
         today = sum(old.fire_us > self._now - DAY_US for old in earlier)
         if today >= CAUSES_MAX or sum(not old.ended_us for old in earlier) >= OPEN_CAUSES_MAX:
             latest = earlier[-1]
@@ -258,6 +261,18 @@ class Grouper:
         has_same_cause = any(map(member.identity.is_case_of, (cause, *group.former)))
         is_still_late = alert.kind is AlertKind.NOT_DONE
         return has_same_cause or is_of_earlier_release or is_same_run or is_still_late
+
+    def _may_be_reworded(self, member: _Membership, alert: Alert) -> bool:
+        """Return whether a job's open incident about a failure is from an earlier release.
+
+        Releases word causes differently, so another fingerprint does not show another problem. The
+        job stays in that incident until it recovers, and a new wording is sent as an update.
+        """
+        incident = self._open[member.identity.key]
+        is_of_earlier_release = bool(incident.stored and not incident.stored.recorded_identity)
+        is_about_cause = alert.kind is AlertKind.FAILED and bool(member.identity.fingerprint)
+        is_in_namespace = incident.namespace in ("", alert.namespace)
+        return is_of_earlier_release and is_about_cause and is_in_namespace
 
     def _identity_of_cause(self, alert: Alert) -> IncidentIdentity:
         """Return the incident that a job joins or opens for an alert's cause."""

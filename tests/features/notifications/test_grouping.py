@@ -251,5 +251,21 @@ def test_an_incident_that_was_opened_before_the_upgrade_gains_jobs(monkeypatch):
     assert story.incident.jobs_total == 2
 
 
+def test_an_incident_of_an_earlier_release_continues_however_its_cause_is_worded(monkeypatch):
+    story = NotifierScenario("a", **COMMAND)
+    with monkeypatch.context() as older:
+        older.setattr(test_planning, "plan", partial(plan, level=6))
+        fail(story, "a", "did not finish within 1.0 s")
+        assert settle(story) == OPENED
+        deliver(story)
+    for expected in (UPDATED, []):
+        story.log.now += 2 * HOUR
+        fail(story, "a", "exceeded the job's timeout of 1s")
+        assert settle(story) == expected
+        deliver(story)
+    assert open_titles(story) == ["a failed"]
+    assert story.incident.cause.endswith("timeout of 1s")
+
+
 def test_a_new_incident_records_its_identity(story):
     assert story.incident.recorded_identity.namespace == "default"
