@@ -13,7 +13,6 @@ from analytics import gaps, shared_failures, table_changes
 from analytics.anomaly_events import without_consequences
 from analytics.feedback import MISSING_METRIC, is_above, is_same_episode
 from analytics.findings import ANALYST, findings, has_ended, overlaps, resolved
-from analytics.models.change import HOLD_US
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
     METRIC_DETECTORS,
@@ -27,19 +26,22 @@ from analytics.models.detector import (
     lookback_runs,
 )
 from analytics.models.goals import goal_of, watches_falls, watches_rises
+from analytics.models.metric_habits import HOLD_US
 from analytics.models.runs import Runs
 from analytics.models.scale import is_negligible, is_reported
 from analytics.stale_metrics import DESCRIPTIONS, stale_metrics, unreported_goals
 from analytics.stats.change_points import AFTER_MIN
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
-from engine.model.finding import Finding, FindingState
+from engine.model.finding import CERTAIN_SCORE, Finding, FindingState
 
 RUNS_MAX = 500
 """Default number of recent runs shown in an anomaly chart."""
 
 RECENT_US = 7 * 86_400_000_000
 """Anomalies that ended longer ago than this are not reported. They remain visible in charts."""
+RERUN_US: Final = 28 * DAY_US
+"""A metric is still reported for a day this far back, since a rerun can change it."""
 
 _LOG: Final = logging.getLogger(__name__)
 LASTING_CHANGE_DETECTOR: Final = "lasting_change"
@@ -162,7 +164,8 @@ def _watch_series(
     changes = [
         finding
         for finding in [*reports, *known]
-        if finding.detector == LASTING_CHANGE_DETECTOR and not is_reported(finding.metric)
+        if finding.detector == LASTING_CHANGE_DETECTOR
+        and (not is_reported(finding.metric) or (finding in known and _is_open(finding)))
     ]
     reported = [
         finding
@@ -289,7 +292,9 @@ def _is_current(
     if since_us is not None:
         # A replay looks for sustained anomalies only once a day.
         return is_followed or finding.last_us >= since_us - (DAY_US if is_sustained else 0)
-    return finding.last_us >= now_us - RECENT_US and (is_followed or not is_sustained)
+    is_open_metric = _is_open(finding) and is_reported(finding.metric)
+    recent_us = RERUN_US if is_open_metric else RECENT_US
+    return finding.last_us >= now_us - recent_us and (is_followed or not is_sustained)
 
 
 def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
@@ -325,6 +330,7 @@ def _is_explained_by(finding: Finding, change: Finding) -> bool:
     return (
         current_name(finding.detector) != LASTING_CHANGE_DETECTOR
         and finding.signal in (Signal.DURATION, Signal.METRIC)
+        and finding.score < CERTAIN_SCORE
         and overlaps(finding, change)
         and any(level / LEVEL_RATIO <= finding.value <= level * LEVEL_RATIO for level in levels)
     )

@@ -144,8 +144,8 @@ def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
     if judged.detector == FAILING_HOUR:
         return _local(judged.first_us, zone).hour == _local(detected.first_us, zone).hour
     is_next_run = 0 < detected.first_us - judged.last_us <= DAY_US + HOUR_US
-    if is_next_run and min(judged.score, detected.score) >= CERTAIN_SCORE:
-        return True  # the same streak of zeros, or of values beyond a bound
+    if is_next_run and (judged.metric or min(judged.score, detected.score) >= CERTAIN_SCORE):
+        return True  # the same streak, which resolving alone would not have accepted
     if judged.feedback is Feedback.FALSE_POSITIVE:
         return is_sustained(judged) or detected.runs <= RUNS_FACTOR * judged.runs
     return all(_recurs(judged, at_us, zone) for at_us in (detected.first_us, detected.last_us))

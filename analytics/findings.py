@@ -15,15 +15,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.charts.units import metric_title
-from analytics.models.change import HOLD_US
+from analytics.models.change import SETTLED_RUNS
 from analytics.models.detector import OUTLIER_DETECTOR, Detector, DetectorResult, Signal, detectors
 from analytics.models.detectors.failure_spike import WINDOW, FailureSpike
 from analytics.models.formatting import format_with_unit
 from analytics.models.frequency import is_infrequent
 from analytics.models.goals import goal_of
+from analytics.models.metric_habits import HOLD_US
 from analytics.models.runs import Runs
 from analytics.models.scale import is_reported
-from analytics.stats.arrays import Floats
+from analytics.stats.arrays import Bools, Floats
 from analytics.stats.windows import streak_lengths
 from engine.core.clock import DAY_US, HOUR_US
 from engine.core.ids import Instant, JobId, finding_id
@@ -123,9 +124,11 @@ def findings(
         is_lone_failure = detector is FailureSpike and anomaly.runs == 1
         if not _is_confirmed(name, runs, judged, indexes) or is_lone_failure:
             continue
+        # The days after one that a rerun has damaged ran before it, so they are no recovery.
+        was_rerun = runs.is_replaced is not None and runs.is_replaced[last]
         if is_reported(runs.metric) and judged.flagged[last + 1 : last + 2].any():
             yield resolved(anomaly, "followed by another anomaly")
-        elif not has_ended(scored, int(runs.at_us[last])):
+        elif was_rerun or not has_ended(scored, int(runs.at_us[last])):
             yield anomaly
         elif is_reported(runs.metric) and _has_become_usual(anomaly, runs, last):
             yield resolved(anomaly, "the new level is now the usual one")
@@ -216,6 +219,8 @@ def _next_incident(
         if judged.unit == "ms":  # this score is logarithmic, so it hides large ratios
             ratio = (1 + judged.value) / (1 + ended.value)
             is_alike &= np.where(is_above, ratio, 1 / ratio) < WORSE_FACTOR
+        if is_reported(runs.metric):
+            is_alike = _continues_accepted_level(ended, runs, judged, after)
         if judged.onsets is not None and ended.by != ANALYST:
             # Resolving accepts a level, but neither an empty result nor a broken bound.
             is_wrong = goal_of(runs).has_bound | (bool(runs.metric) & (judged.value == 0))
@@ -223,6 +228,17 @@ def _next_incident(
         continues = (is_unusual & is_alike) | np.isnan(judged.score)
     is_new = is_unusual[after:] & ~np.logical_and.accumulate(continues[after:])
     return after + int(np.argmax(is_new)) if is_new.any() else len(runs)
+
+
+def _continues_accepted_level(
+    ended: Finding, runs: Runs, judged: DetectorResult, after: int
+) -> Bools:
+    """Return the runs that are like a metric's resolved anomaly, if a user accepted its level."""
+    onset = after - 1 if judged.onsets is None else int(judged.onsets[after - 1])
+    lasted = max(after - onset, int(streak_lengths(judged.flagged)[after - 1]))
+    is_accepted = ended.by != ANALYST and lasted >= SETTLED_RUNS
+    sizes = np.abs(runs.duration_ms), abs(ended.value)
+    return np.asarray(is_accepted & (np.maximum(*sizes) <= WORSE_FACTOR * np.minimum(*sizes)))
 
 
 def _is_confirmed(name: str, runs: Runs, judged: DetectorResult, indexes: Indexes) -> bool:

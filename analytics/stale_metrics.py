@@ -90,7 +90,7 @@ def unreported_goals(
             high=0.0,
             unit=metric_unit(name),
             execution_id=str(runs.ids[-1]),
-            evidence=f"{name}: has a goal, but the job does not report it",
+            evidence=f"{name}: has a goal, but the job itself reports no such number",
         )
 
 
@@ -128,6 +128,8 @@ def _finding(job_id: JobId, detector: str, runs: Runs, streak: slice, metric: Ru
     stale, unit = runs.only(streak), metric_unit(metric.metric)
     first_us, last_us = int(stale.at_us[0]), int(stale.at_us[-1])
     earlier = metric.duration_ms[metric.at_us < first_us][-WINDOW:]
+    if detector == STUCK_METRIC:  # the last of them is the value that repeats
+        earlier = earlier[:-1]
     value = float(stale.duration_ms[0]) if detector == STUCK_METRIC else 0.0
     state = f"stuck at {format_with_unit(value, unit)}" if value else "not reported"
     since = format_local_day(first_us, runs.timezone, last_us)

@@ -15,12 +15,12 @@ import numpy as np
 
 from analytics.charts.units import metric_unit
 from analytics.models.detector import DetectorResult, result_with_band
-from analytics.models.goals import goal_of, watches_falls, watches_rises
-from analytics.models.metric_habits import has_restarted, sparse_limits, unusual_zeros
+from analytics.models.goals import goal_of, watches_falls, watches_rises, watches_zeros
+from analytics.models.metric_habits import HOLD_US, has_restarted, sparse_limits, unusual_zeros
 from analytics.models.runs import Runs
 from analytics.models.scale import COUNTS, Scale, scale_of
 from analytics.models.tolerance import COST_RATIO_MAX, DEVIATIONS, Tolerance, tolerance, width_of
-from analytics.models.usual import Usual, find_usual
+from analytics.models.usual import QUIET_RATIO, Usual, find_usual
 from analytics.stats.arrays import Bools, Floats, Ints
 from analytics.stats.windows import MAD_TO_DEVIATION, streak_lengths
 from engine.core.clock import DAY_US
@@ -30,8 +30,8 @@ from engine.model.jobs.job import MetricGoal
 FURTHER_RATIO_MIN: Final = 1.5
 """A sudden step by this ratio is news, even while an earlier change lasts."""
 RETURN_US: Final = 14 * DAY_US
-HOLD_US: Final = 90 * DAY_US
-"""After this long, a metric's new level is the usual one."""
+SETTLED_RUNS: Final = 3
+"""Resolving an anomaly accepts its level only once that has lasted for this many runs."""
 
 
 def judge_values(runs: Runs) -> DetectorResult:
@@ -96,9 +96,13 @@ def is_unusual(value: float, earlier: Sequence[float]) -> bool:
 def _follow_changes(
     runs: Runs, values: Floats, usual: Usual, sides: Sequence[Tolerance], is_watched: Sequence[bool]
 ) -> tuple[Floats, list[Floats], Ints]:
-    """Return each run's reference level, its widths on both sides, and where its change began."""
+    """Return each run's reference level, its widths on both sides, and where its change began.
+
+    A width is NaN for a run that says nothing about whether a change has ended.
+    """
     level, onsets, start = usual.level.copy(), np.arange(len(runs)), 0
     widths, is_changed = [np.zeros(len(runs)) for _ in sides], np.zeros(len(runs), np.bool_)
+    is_quiet = usual.effect <= -math.log(QUIET_RATIO)
     while True:
         changes = []
         for side, width, watched in zip(sides, widths, is_watched, strict=True):
@@ -114,10 +118,16 @@ def _follow_changes(
         side, width, earlier = sides[sign > 0], widths[sign > 0], float(level[onset])
         distances = side.distances(values, earlier)
         edge = min(side.streak[onset], float(distances[onset : first + 1].mean()) / 2)
-        start, has_recovered = _end_of_change(runs, distances <= edge, first, usual.window)
+        # A weekend that is as quiet as ever does not show that the weekdays have recovered.
+        is_normal = distances <= edge
+        is_skipped = is_normal & is_quiet & ~is_quiet[onset : first + 1].all()
+        start, has_recovered = _end_of_change(
+            runs, is_normal, is_skipped, onset, first, usual.window
+        )
+        width[first + 1 : start], onsets[first:start] = edge, onset
+        width[first:start][is_skipped[first:start]] = np.nan
         # The median needs time to forget the unusual values, unless they have become the level.
         level[first + 1 : start + has_recovered * usual.window] = earlier
-        width[first + 1 : start], onsets[first:start] = edge, onset
         is_changed[onset:start] = has_recovered
         if not has_recovered:
             # A user may have resolved it after fixing its cause, so the earlier level may return.
@@ -134,13 +144,17 @@ def _further_changes(distances: Floats, width: float) -> Ints:
     return 1 + np.flatnonzero(np.diff(worst) > max(width, math.log(FURTHER_RATIO_MIN)))
 
 
-def _end_of_change(runs: Runs, is_normal: Bools, first: int, window: int) -> tuple[int, bool]:
+def _end_of_change(
+    runs: Runs, is_normal: Bools, is_skipped: Bools, onset: int, first: int, window: int
+) -> tuple[int, bool]:
     """Return the index of the first run after a change, and whether the values have recovered."""
     first_us = int(runs.at_us[first])
-    until_us = min([first_us + HOLD_US, *(us for us in runs.accepted_us if us >= first_us)])
+    settled_us = max(first_us, int(runs.at_us[: onset + SETTLED_RUNS][-1]))
+    until_us = min([first_us + HOLD_US, *(us for us in runs.accepted_us if us >= settled_us)])
     end = int(np.searchsorted(runs.at_us, until_us, side="right"))
-    recovered = np.flatnonzero(streak_lengths(is_normal[first + 1 : end]) >= window // 4)
-    return (first + 2 + int(recovered[0]), True) if len(recovered) else (end, False)
+    later = first + 1 + np.flatnonzero(~is_skipped[first + 1 : end])
+    recovered = later[streak_lengths(is_normal[later]) >= window // 4]
+    return (int(recovered[0]) + 1, True) if len(recovered) else (end, False)
 
 
 def _judge_zeros(
@@ -152,11 +166,11 @@ def _judge_zeros(
         return
     is_random = ~usual.is_constant & (scale is COUNTS)
     events = np.where(is_random, scale.from_log(usual.level + usual.effect), np.inf)
-    is_outage = unusual_zeros(runs, events) & ~np.isnan(result.low) & watches_falls(goal)
+    is_outage = unusual_zeros(runs, events) & ~np.isnan(result.low) & watches_zeros(goal)
     least = np.maximum(result.low, np.minimum(result.expected, scale.step))
     result.score[is_outage], result.low[is_outage] = CERTAIN_SCORE, least[is_outage]
-    result.score[(values == 0) & (not watches_falls(goal))] = 0
-    allowed = sparse_limits(runs, is_outage, scale.difference_min, HOLD_US)
+    result.score[(values == 0) & (not watches_zeros(goal))] = 0
+    allowed = sparse_limits(runs, is_outage, scale.difference_min)
     is_sparse = ~np.isnan(allowed)
     result.score[is_sparse] = CERTAIN_SCORE * (values > allowed)[is_sparse] * watches_rises(goal)
     result.expected[is_sparse], result.low[is_sparse] = 0, 0

@@ -12,30 +12,38 @@ from engine.model.jobs.job import Better, MetricGoal
 
 DURATION: Final = "duration_ms"
 """The name under which an owner sets a goal for the duration."""
-_LOWER_IS_BETTER: Final = frozenset(
-    [
-        "error",
-        "errors",
-        "failed",
-        "failures",
-        "rejected",
-        "rejects",
-        "invalid",
-        "dropped",
-        "duplicates",
-        "missing",
-        "null",
-        "nulls",
+_MODEL_ERRORS: Final = frozenset(
+    (
+        "brier",
+        "logloss",
         "loss",
         "mae",
         "mape",
         "mse",
+        "perplexity",
         "rmse",
-        "latency",
-        "lag",
-    ]
+        "rmsle",
+        "smape",
+        "wape",
+    )
 )
-_HIGHER_IS_BETTER: Final = frozenset(["accuracy", "acc", "auc", "f1", "precision", "r2", "recall"])
+_LOWER_IS_BETTER: Final = _MODEL_ERRORS | {
+    *(
+        "dropped",
+        "duplicates",
+        "error",
+        "errors",
+        "failed",
+        "failures",
+        "invalid",
+        "lag",
+        "latency",
+    ),
+    *("missing", "null", "nulls", "rejected", "rejects"),
+}
+_HIGHER_IS_BETTER: Final = frozenset(
+    ("acc", "accuracy", "auc", "auroc", "f1", "ndcg", "precision", "r2", "recall")
+)
 
 
 def goal_of(runs: Runs) -> MetricGoal:
@@ -53,7 +61,7 @@ def usual_direction(name: str) -> Better:
     >>> usual_direction("test_neg_log_loss").value
     'higher'
     """
-    words = set(re.findall(r"[a-z\d]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower()))
+    words = _words(name)
     is_lower, is_higher = bool(words & _LOWER_IS_BETTER), bool(words & _HIGHER_IS_BETTER)
     if is_lower == is_higher or words & {"no", "non", "not", "without"}:
         return Better.NEITHER
@@ -69,3 +77,14 @@ def watches_falls(goal: MetricGoal) -> bool:
 def watches_rises(goal: MetricGoal) -> bool:
     """Return whether an unusual rise is an anomaly."""
     return goal.better is not Better.HIGHER and goal.at_most is None
+
+
+def watches_zeros(goal: MetricGoal) -> bool:
+    """Return whether a zero is an anomaly. A model without any error had no data to get wrong."""
+    return watches_falls(goal) or (
+        goal.at_least is None and bool(_words(goal.name) & _MODEL_ERRORS)
+    )
+
+
+def _words(name: str) -> set[str]:
+    return set(re.findall(r"[a-z\d]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower()))

@@ -27,6 +27,10 @@ FIRST_RUNS: Final = 10
 LONG_STREAK_RUNS: Final = 7
 LONG_STREAK_RATIO: Final = 3
 """A streak of zeros is long beyond that many runs, and this multiple of the longest earlier one."""
+CLEAN_RUNS_MIN: Final = 28
+CLEAN_US_MIN: Final = 27 * DAY_US
+HOLD_US: Final = 90 * DAY_US
+"""After this long, a metric's new level or pattern is the usual one."""
 MISSING_EVENTS_MIN: Final = 10
 """Zeros of a count are no chance once so many events were expected."""
 SPARSE_SHARE: Final = 0.75
@@ -35,6 +39,8 @@ SPARSE_QUANTILE: Final = 0.65
 SPARSE_RATIO: Final = 3.0
 """A metric that is mostly zero may reach this multiple of the values that it has in many weeks."""
 ROUNDING_ERROR_MAX: Final = 1e-9
+TOTAL_RUNS_MIN: Final = 40
+"""A metric that has risen for longer than a month is a total, such as the rows of a table."""
 COUNTER_RUNS_MIN: Final = 6
 RESTART_DAYS: Final = 4
 RESTART_STEPS: Final = 4
@@ -66,15 +72,25 @@ def unusual_zeros(runs: Runs, events: Floats) -> Bools:
     is_often = _sum_before(is_drop) >= np.maximum(OFTEN * seen, np.where(seen > FIRST_RUNS, 2, 1))
     longest = np.append(0, np.maximum.accumulate(lengths))[starts]
     is_long = lengths > np.maximum(LONG_STREAK_RUNS, LONG_STREAK_RATIO * longest)
-    is_excused = is_habit | is_chance | is_closed | (is_often[starts] & ~is_long)
-    return np.asarray(is_zero & ~is_excused)
+    is_known = (is_habit | (is_often[starts] & ~is_long)) & ~_has_begun_lately(runs, is_zero)
+    return np.asarray(is_zero & ~(is_known | is_chance | is_closed))
 
 
-def sparse_limits(runs: Runs, is_outage: Bools, difference_min: float, hold_us: int) -> Floats:
+def _has_begun_lately(runs: Runs, is_zero: Bools) -> Bools:
+    """Return the runs that soon follow weeks without a zero. Their zeros are no habit yet."""
+    clean = streak_lengths(~is_zero)
+    clean_us = runs.at_us - runs.at_us[np.arange(len(runs)) - np.maximum(0, clean - 1)]
+    was_clean = (clean >= CLEAN_RUNS_MIN) & (clean_us >= CLEAN_US_MIN)
+    return np.asarray(
+        runs.at_us - np.maximum.accumulate(np.where(was_clean, runs.at_us, -HOLD_US)) < HOLD_US
+    )
+
+
+def sparse_limits(runs: Runs, is_outage: Bools, difference_min: float) -> Floats:
     """Return the largest normal value of each run at which a metric is mostly zero, or else NaN.
 
     A streak of other values is judged by the runs before it, until a user accepts it or it has
-    lasted for `hold_us`. Its first run must reach `difference_min`.
+    lasted for `HOLD_US`. Its first run must reach `difference_min`.
     """
     values = runs.duration_ms
     earlier = np.append(0, streak_lengths(values != 0)[:-1])
@@ -84,14 +100,38 @@ def sparse_limits(runs: Runs, is_outage: Bools, difference_min: float, hold_us: 
     outages = np.cumsum(is_outage)
     before = np.maximum(0, starts - 1)
     is_sparse &= outages == np.append(0, outages)[_streak_starts(values == 0)[before]]
-    is_sparse &= runs.at_us - runs.at_us[starts] <= hold_us
+    is_sparse &= runs.at_us - runs.at_us[starts] <= HOLD_US
     for accepted_us in runs.accepted_us:
         is_sparse &= (accepted_us < runs.at_us[starts]) | (accepted_us >= runs.at_us)
     peaks = sliding_window_view(np.pad(values, (6, 0)), 7).max(axis=1)
     with np.errstate(over="ignore"):  # a job may report the largest number there is
         usual = SPARSE_RATIO * rolling_quantile(peaks, WINDOW, SPARSE_RUNS_MIN, SPARSE_QUANTILE)
     least = np.maximum(ROUNDING_ERROR_MAX, np.where(earlier > 0, 0, difference_min))
-    return np.where(is_sparse, np.maximum(usual[starts], least), np.nan)
+    usual = np.maximum(usual[starts], SPARSE_RATIO * _monthly_values(runs))
+    return np.where(is_sparse, np.maximum(usual, least), np.nan)
+
+
+def _monthly_values(runs: Runs) -> Floats:
+    """Return the value that a metric reached on each run's day of both previous months, or 0."""
+    local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
+    months = local_us.astype("datetime64[us]").astype("datetime64[M]")
+    starts_us = (months - np.arange(-1, 3)[:, None]).astype("datetime64[us]").astype(np.int64)
+    is_last_day = starts_us[0] - local_us <= DAY_US
+    same_days_us = starts_us[2:] + local_us - starts_us[1]
+    last_days_us = starts_us[1:3] + local_us - starts_us[0]
+    then, has_run = nearest_runs(local_us, np.where(is_last_day, last_days_us, same_days_us))
+    values = np.minimum(runs.duration_ms, np.finfo(float).max / SPARSE_RATIO)
+    return np.asarray(np.where(has_run, values[then], 0).min(axis=0))
+
+
+def only_grows(values: Floats) -> Bools:
+    """Return the runs that follow a long rise without a fall, directly or after one other run."""
+    steps = np.diff(values, prepend=values[:1])
+    has_risen = (streak_lengths(steps >= 0) >= TOTAL_RUNS_MIN) & (
+        _sum_before(steps > 0) >= TOTAL_RUNS_MIN
+    )
+    padded = np.pad(has_risen, (2, 0))
+    return np.asarray(padded[1:-1] | padded[:-2])
 
 
 def has_restarted(runs: Runs) -> Bools:
@@ -130,6 +170,7 @@ def unusual_repeats(runs: Runs) -> Bools:
     is_small_count = np.isin(runs.duration_ms, range(SMALL_COUNT_MAX))
     chance = np.where(is_small_count, np.maximum(chance, SMALL_COUNT_CHANCE), chance)
     is_improbable = chance**lengths <= REPEAT_CHANCE_MAX / runs_per_day(runs)
+    is_improbable &= chance <= SMALL_COUNT_CHANCE  # otherwise, it changes only now and then
     return np.asarray(is_repeat & ~is_habit & is_improbable & (moved >= SHORT_HISTORY_RUNS))
 
 

@@ -24,6 +24,7 @@ _OPTIONAL_ARRAYS: Final = {
     "follows_experiment": np.bool_,
     "is_scheduled": np.bool_,
     "is_repeat": np.bool_,
+    "is_replaced": np.bool_,
     "run_counts": np.int64,
     "failure_counts": np.int64,
 }
@@ -49,6 +50,7 @@ class Runs:
         is_scheduled: whether the schedule started the run, and not an event or a workflow. None if
             it started all of them.
         is_repeat: whether it is a rerun or a backfill, which only the series of metrics have.
+        is_replaced: whether such a run has since given it another value.
         run_counts, failure_counts: if each element stands for an hour, the number of its runs and
             of its failed runs.
         metric: if set, these are the successful runs with this metric, and `duration_ms` holds its
@@ -69,6 +71,7 @@ class Runs:
     sensitivity: Sensitivity = Sensitivity.NORMAL
     is_scheduled: NDArray[np.bool_] | None = None
     is_repeat: NDArray[np.bool_] | None = None
+    is_replaced: NDArray[np.bool_] | None = None
     run_counts: NDArray[np.int64] | None = None
     failure_counts: NDArray[np.int64] | None = None
     metric: str = ""
@@ -102,8 +105,10 @@ class Runs:
         runs, repeats = self.only(~self.is_repeat), self.only(self.is_repeat)
         latest = np.maximum(0, np.searchsorted(repeats.at_us, runs.at_us, side="right") - 1)
         is_replaced = repeats.at_us[latest] == runs.at_us
+        is_replaced &= repeats.duration_ms[latest] != runs.duration_ms
         return replace(
             runs,
+            is_replaced=is_replaced,
             ids=np.where(is_replaced, repeats.ids[latest], runs.ids),
             duration_ms=np.where(is_replaced, repeats.duration_ms[latest], runs.duration_ms),
         )

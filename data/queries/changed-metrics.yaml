@@ -2,7 +2,9 @@ title: "Metrics compared with the previous period"
 description: "The metrics, CPU time and peak memory in which anomaly detection found a change during a period."
 sql: |
   WITH changes AS (
-    SELECT job_id, metric, arg_max(change, (harm = 'high', first_at)) AS change FROM measure_changes
+    SELECT job_id, metric, arg_max(change, (harm = 'high', first_at)) AS change,
+      arg_max(evidence, (harm = 'high', first_at)) AS evidence
+    FROM measure_changes
     WHERE metric <> '' AND first_at < $until
       AND (first_at >= $since OR (first_at >= $previous AND detected_at >= $since AND detected_at < $until))
     GROUP BY job_id, metric
@@ -20,7 +22,7 @@ sql: |
   )
   SELECT arg_max(job, completed_at) AS job, title AS metric, change,
     median(value) FILTER (completed_at < $since) AS median_before, median(value) FILTER (completed_at >= $since) AS median_now,
-    arg_max(value, completed_at) FILTER (change <> 'No longer reported') AS latest
+    arg_max(value, completed_at) FILTER (change <> 'No longer reported') AS latest, any_value(evidence) AS detail
   FROM changes JOIN measured USING (job_id, metric)
   GROUP BY job_id, title, change
   ORDER BY change, 1, 2
@@ -31,3 +33,4 @@ columns:
   - {name: median_before, title: Median before}
   - {name: median_now, title: Median now}
   - {name: latest, title: Last run}
+  - {name: detail, title: Detail}

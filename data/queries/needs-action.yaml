@@ -36,9 +36,9 @@ sql: |
     FROM anomalies LEFT JOIN (SELECT id, change FROM measure_changes) USING (id) LEFT JOIN (
       SELECT job_id, arg_max(namespace || '/' || job_name, raft_index) AS present_name FROM job_versions GROUP BY job_id
     ) USING (job_id)
-    WHERE state = 'open' AND harm <> 'low' AND type <> 'speedup' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
+    WHERE state = 'open' AND harm <> 'low' AND type <> 'speedup' AND first_at < $until AND (last_at >= $since OR type IN ('slowdown', 'metric'))
       AND job_id NOT IN (SELECT job_id FROM streaks)
-    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY harm = 'high' DESC, type = 'metric' DESC, type = 'slowdown' DESC, score DESC, id) = 1
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY least(last_at, $until)::DATE DESC, harm = 'high' DESC, type = 'metric' DESC, type = 'slowdown' DESC, score DESC, id) = 1
   )
   SELECT job, problem, since, left(detail, 200) AS detail,
     format('{:,} {} action.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need')) AS summary

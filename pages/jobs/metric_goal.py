@@ -62,7 +62,8 @@ def goal_button(console: Console, job: types.Job, metric: str) -> None:
             for bound, words in BOUNDS.items()
         }
         st.caption(
-            "A value beyond a bound is an anomaly. If the job has a file, add the goal there."
+            "A value beyond a bound is an anomaly, and smaller changes on that side no longer are. "
+            "If you deploy the job from a file, add the goal there."
         )
         if not st.form_submit_button("Save", type="primary"):
             return

@@ -375,7 +375,7 @@ def test_a_broken_bound_is_named_beside_another_anomaly():
 
 def test_a_goal_for_a_metric_that_is_never_reported_is_an_anomaly_until_it_is_corrected():
     [anomaly] = latest(auc=[0.9], goals=[MetricGoal(name="AUC", at_least=0.8)])
-    assert anomaly.evidence == "AUC: has a goal, but the job does not report it"
+    assert anomaly.evidence == "AUC: has a goal, but the job itself reports no such number"
     [ended] = latest(auc=[0.9] * 2, known=[anomaly], goals=[MetricGoal(name="auc", at_least=0.8)])
     assert (ended.id, ended.state) == (anomaly.id, FindingState.RESOLVED)
 
@@ -407,3 +407,50 @@ def test_a_far_worse_value_is_a_new_anomaly_at_once():
     rows = changed(10_000, 7_000, 3)
     [first] = latest(rows=rows)
     assert latest(rows=[*rows, 200], known=[first])[-1].first_us > first.last_us
+
+
+def test_a_normal_weekend_does_not_end_the_anomaly_of_weekdays():
+    days = np.arange(70)
+    rows = np.round(steady(50_000) * np.where((days % 7 < 5) & (days < 63), 1, 0.4))
+    assert [anomaly.state for anomaly in latest(rows=rows)] == ["open"]
+
+
+def test_small_losses_count_where_nothing_was_ever_lost():
+    assert latest(shops=[42] * 60 + [41] * 2)
+    assert latest(accuracy=np.append(steady(0.995, 60, 0.0005), [0.97, 0.97]))
+    totals = 1e6 + np.cumsum(steady(5000, 61, 0.1))
+    assert latest(table_rows=[*totals, totals[-1] - 100_000])
+    assert latest(loss=[*steady(0.3, 60), 0])
+
+
+def test_a_count_of_the_first_of_each_month_is_normal_from_the_third():
+    firsts = is_month_end(series(NIGHTS).at_us - DAY_US, "UTC")
+    assert len(ever(900 * firsts)) == 2
+
+
+def test_resolving_after_one_run_accepts_no_level():
+    rows = changed(10_000, 5_000, 3)
+    known = [resolved_by_user(*latest(rows=rows[:-2]))]
+    again = latest(rows=rows, known=known)[-1]
+    assert (again.runs, again.state) == (2, FindingState.OPEN)
+
+
+def test_an_anomaly_returns_when_the_goal_that_ended_it_is_removed():
+    rows, goals = changed(10_000, 5_000, 6), [MetricGoal(name="rows", at_least=100)]
+    ended = latest(rows=rows[:-1], known=latest(rows=rows[:-1]), goals=goals)
+    assert latest(rows=rows, known=ended)[-1].first_us > ended[0].last_us
+
+
+def test_zeros_that_keep_coming_back_stay_an_anomaly():
+    rows = noisy(10_000) * ((NIGHTS < 90) | (NIGHTS % 2 == 0))
+    assert [(anomaly.runs, anomaly.state) for anomaly in latest(rows=rows)] == [(15, "open")]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_noisy_hourly_load_that_halves_is_found_within_hours(seed):
+    chance, hours = np.random.default_rng(seed), np.arange(24 * 35) % 24
+    usual = 200 + 1800 * np.maximum(0, np.sin((hours - 6) * np.pi / 16))
+    rows = chance.poisson(usual * chance.normal(1, 0.08, len(hours)))
+    assert ever(rows, HOUR_US) == []
+    rows[-8:] //= 2
+    assert len(latest(rows=rows, gap_us=HOUR_US)) == 1

@@ -66,7 +66,7 @@ insights/anomalies:
   setup: |
     (echo job,started_at,duration_s,status
      for hours in $(seq 60 -1 1); do
-       echo "load,$(date -ud "$hours hours ago" +%FT%TZ),$((hours == 3 ? 900 : 60 + hours % 3)),success"
+       echo "load,$(date -ud "$hours hours ago" +%FT%TZ),$((hours <= 3 ? 900 : 60 + hours % 3)),success"
      done) > runs.csv
     chronosctl import history runs.csv
     eventually load chronosctl insight anomaly list

@@ -193,7 +193,7 @@ def test_a_rerun_replaces_the_metrics_of_its_fire_time(tmp_path: Path) -> None:
         history.export("run_metrics", metrics)
         return list(scanner.round(AnomalyRequest(runs[-1]["scheduled_time"], DIRECTORY)))
 
-    assert report(range(31), 1200.0) == []
+    assert report(range(60), 1200.0) == []
     [anomaly] = report([30], 0.0, trigger="replay", id="exe_empty")
     assert (anomaly.execution_id, anomaly.state) == ("exe_empty", "open")
     history.record([anomaly])
