@@ -110,7 +110,7 @@ def midnight_notice(night: types.PlannedNight) -> str:
 def outcome_lines(outcome: types.NightOutcome) -> Iterator[str]:
     for machine, predicted in outcome["predicted"].items():
         real = outcome["measured"].get(machine)
-        measured = "no runs yet" if real is None else f"{real:.4g} measured"
+        measured = "no full night yet" if real is None else f"{real:.4g} measured"
         title = f"{MEASURES[outcome['measure']]} at the peak on {machine}"
         yield f"{title}: {predicted:.4g} predicted, {measured}"
 

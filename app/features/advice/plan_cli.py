@@ -117,7 +117,7 @@ def plan(
     elif night["moves"]:
         print_notice("add --apply to move these jobs")
     if night.get("dependencies") and not done:
-        print_notice("add --add-dependencies to declare these orders, for all or the named jobs")
+        print_notice("add --add-dependencies to declare these orders, before you apply the plan")
     if not night["is_feasible"]:
         raise typer.Exit(1)
 
@@ -127,8 +127,10 @@ def _declare(client: ApiClient, night: types.PlannedNight, output: Output, *, ye
         for line in _offer_lines(night):
             print_notice(line)
         confirm(f"{DEPENDENCY_EFFECT} Continue?", yes=yes)
-    count = add_dependencies(client, offers)
-    show({"dependencies": offers}, output, [f"added a dependency to {counted(count, 'job')}"])
+    summary = f"added a dependency to {counted(add_dependencies(client, offers), 'job')}"
+    if not offers:
+        summary += "; none is offered for jobs that a plan has moved, so set their dependencies"
+    show({"dependencies": offers}, output, [summary])
 
 
 def _offer_lines(night: types.PlannedNight) -> Iterator[str]:
