@@ -50,7 +50,7 @@ def test_slowdown_by_half_is_reported_with_its_date_and_stays_open(seed: int) ->
     (late,) = changes(runs)
     assert early.state is late.state is FindingState.OPEN
     assert abs(late.first_us - runs.at_us[24 * 30]) < DAY_US
-    assert re.match(r"1\.0 to 1\.[456] s, since \d+ (Janu|Febru)ary\Z", late.evidence)
+    assert re.match(r"Duration: 1\.0 to 1\.[456] s, since \d+ (Janu|Febru)ary\Z", late.evidence)
     assert early.first_us <= late.last_us, "so that the machine knows the same episode"
     assert late.first_us <= early.last_us
 
@@ -64,7 +64,7 @@ def test_change_in_the_first_week_has_its_real_levels_and_date(
     runs = slower(hourly(6, days=30, fails=0.0), 24 * day, factor=factor)
     (change,) = changes(runs)
     assert change.first_us == runs.at_us[24 * day]
-    assert change.evidence == f"{levels}, since {5 + day} January"
+    assert change.evidence == f"Duration: {levels}, since {5 + day} January"
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_an_earlier_step_counts_if_it_is_much_of_the_change(factor, levels, day)
     runs = hourly(0, days=45, fails=0.0)
     runs = replace(runs, duration_ms=np.random.default_rng(0).normal(1000, 20, len(runs)))
     (change,) = changes(slower(slower(runs, 24 * 20, factor=1.2), 24 * 32, factor=factor))
-    assert change.evidence.startswith(levels)
+    assert change.evidence.startswith(f"Duration: {levels}")
     assert abs(change.first_us - runs.at_us[24 * day]) < 5 * DAY_US
 
 
@@ -102,7 +102,7 @@ def test_accepted_level_becomes_the_baseline() -> None:
     assert changes(runs, [accepted]) == []
     (second,) = changes(slower(runs, 24 * 80), [accepted])
     assert second.first_us > accepted.last_us
-    assert re.match(r"1\.[456] to 2\.[1234] s, since \d+ March\Z", second.evidence)
+    assert re.match(r"Duration: 1\.[456] to 2\.[1234] s, since \d+ March\Z", second.evidence)
 
 
 def test_shift_older_than_the_window_resolves_against_its_original_baseline() -> None:
