@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from msgspec import structs
 
 from engine.core.ids import JobId
-from engine.logs.cause_scan import find_new_cause, usual_lines
+from engine.logs.cause_search import find_new_cause, usual_lines
 from engine.logs.reader import LogReader
 from engine.logs.store import LogId, LogStore
 from engine.model.runs.cause_block import CauseBlock

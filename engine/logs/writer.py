@@ -278,7 +278,7 @@ class _FrameSink:
 
     def with_cause(self, report: AttemptReport, stack: Stack | None) -> AttemptReport:
         """Add the block that explains the failure, unless the log's end could not be stored."""
-        from engine.logs.cause_scan import find_cause  # only failures need it
+        from engine.logs.cause_search import find_cause  # only failures need it
 
         with suppress(OSError):
             if self._is_open and not self._gap and (reader := self.store.open(self._log)):

@@ -2,7 +2,9 @@
 
 import json
 import shutil
+from contextlib import suppress
 
+import httpx
 import pytest
 
 from engine.core.version import LEVEL
@@ -154,4 +156,9 @@ def test_a_cluster_from_init_and_join(nodes):
     wait_for(lambda: "scheduler.execution_timeout" in generated(second))
     second.stop()
     wait_until_caught_up(nodes, second.start())
-    assert default_timeouts(nodes) == ["7m", "20m", "9m"]
+
+    def uses_the_new_setting():
+        with suppress(httpx.TransportError):  # the node may restart once more to apply it
+            return default_timeouts(nodes) == ["7m", "20m", "9m"]
+
+    wait_for(uses_the_new_setting)

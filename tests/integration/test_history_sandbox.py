@@ -64,7 +64,8 @@ def test_every_published_table_returns_the_columns_of_its_schema(sandbox: SqlSan
         result = sandbox.query(f"SELECT * FROM {table['name']}", 1000, context=NO_COMPUTED_ROWS)
         expected = [{"name": c["name"], "type": c["type"]} for c in table["columns"]]
         assert result.columns == expected
-        assert result.row_count > 0 or table["name"] in {"step_runs", *COMPUTED}
+        # The only anomaly of this history is two slow runs, which are no change.
+        assert result.row_count > 0 or table["name"] in {"step_runs", "measure_changes", *COMPUTED}
         assert all(column["description"] for column in table["columns"])
 
 

@@ -97,7 +97,7 @@ def test_features_agree_on_the_levels_and_the_date(
 ) -> None:
     day = now - timedelta(days=days_ago)
     evidence = level_shift_anomalies(node)[job]["evidence"]
-    reported, since = evidence.split(", since ")
+    reported, since = evidence.removeprefix("Duration: ").split(", since ")
     assert since.startswith(f"{day.day} {day:%B}")
     numbers = [[float(part) for part in text.split()[:3:2]] for text in (reported, levels)]
     assert numbers[0] == pytest.approx(numbers[1], rel=0.02)

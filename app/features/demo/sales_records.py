@@ -15,7 +15,7 @@ from engine.dispatch.commands import Ran, order_of
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.command import result_of_run
 from engine.history.storage.run_rows import imported_by
-from engine.logs.cause_scan import find_cause
+from engine.logs.cause_search import find_cause
 from engine.logs.reader import LogReader
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution, Part, Status, Trigger

@@ -48,7 +48,7 @@ DEFERRED_MODULES: Final = (
     "engine.dispatch.secrets.secret_matcher",
     "engine.files.code_archive",
     "engine.logs.archive",
-    "engine.logs.cause_scan",
+    "engine.logs.cause_search",
 )
 """A node imports these on first use, but an upgrade replaces them while a worker runs."""
 DONE: Final = 0
