@@ -5,7 +5,7 @@ anomaly in an unchanged history, which includes its holidays and real incidents.
 in one metric and lasts. It is found only if it raises an alarm that was not there anyway.
 
 Harmless changes must raise no alarm. The histories have weekends, public holidays, seasons and days
-without a run; `tests/analytics/test_metric_anomalies.py` has all ten kinds.
+without a run; `tests/analytics/test_metric_anomalies.py` has ten kinds.
 """
 
 from __future__ import annotations
