@@ -152,15 +152,12 @@ def _with_own_ratios(scale: Scale, baseline: Baseline, runs: Runs) -> Scale:
 
 
 def _matters(change: _Change, runs: Runs, scale: Scale) -> bool:
-    """Return whether a change is no good news, and more than a tiny amount."""
+    """Return whether a change is no good news, and for a metric, more than a tiny amount."""
     before, after = scale.from_log(np.array([change.normal, change.levels[change.end - 1]]))
     if not scale.is_cost and has_restarted(runs)[-1]:
         return False
     is_watched = watches_rises(goal_of(runs)) if after > before else watches_falls(goal_of(runs))
-    # Many runs show a difference more clearly than one does.
-    return is_watched and bool(
-        abs(after - before) >= scale.difference_min / (1 if runs.metric else 2)
-    )
+    return is_watched and (not runs.metric or bool(abs(after - before) >= scale.difference_min))
 
 
 def _shows_in_weeks(change: _Change, baseline: Baseline, runs: Runs, scale: Scale) -> bool:
