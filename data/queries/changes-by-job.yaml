@@ -5,7 +5,8 @@ sql: |
   WITH periods AS (
     SELECT job_id, completed_at >= $since AS is_current, arg_max(job, completed_at) AS job, count(*) AS ran,
       count(*) FILTER (is_failure) AS failures,
-      coalesce(median(duration_ms) FILTER (is_success), median(duration_ms)) AS median_ms
+      coalesce(median(duration_ms) FILTER (is_success), median(duration_ms)) AS median_ms,
+      coalesce(1.4826 * mad(duration_ms) FILTER (is_success), 1.4826 * mad(duration_ms)) AS deviation_ms
     FROM named_runs
     WHERE (is_success OR is_failure) AND trigger IN ('schedule', 'event', 'workflow')
       AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
@@ -40,7 +41,10 @@ sql: |
   ),
   tests AS (
     SELECT *, chance <= 0.002 OR (chance IS NOT NULL AND rate > rate_before AND list_contains(types, 'failures')) AS has_new_rate,
-      new.ran <= (epoch($until::TIMESTAMPTZ) - epoch($since::TIMESTAMPTZ)) / 86400 + 1 AS is_at_most_daily
+      new.ran <= (epoch($until::TIMESTAMPTZ) - epoch($since::TIMESTAMPTZ)) / 86400 + 1 AS is_at_most_daily,
+      -- A plain shift needs no anomaly, because detection may be off.
+      least(old.ran, new.ran) >= 3 AND abs(new.median_ms - old.median_ms)
+        >= greatest(1000, 0.5 * least(old.median_ms, new.median_ms), 4.5 * greatest(old.deviation_ms, new.deviation_ms)) AS has_shifted
     FROM pairs LEFT JOIN chances USING (job_id) LEFT JOIN detected USING (job_id) LEFT JOIN edited USING (job_id)
   ),
   changes AS (
@@ -53,6 +57,7 @@ sql: |
         WHEN has_new_rate THEN if(new.failures = 0, 'Stopped failing', 'Fails less often')
         WHEN list_contains(types, 'slowdown') THEN 'Slower'
         WHEN list_contains(types, 'speedup') THEN 'Faster'
+        WHEN has_shifted THEN if(new.median_ms > old.median_ms, 'Slower', 'Faster')
         WHEN is_at_most_daily AND old.failures = 0 AND new.failures > 0
           THEN if(new.failures = 1, 'Failed once', format('Failed {} times', new.failures)) END AS change
     FROM tests

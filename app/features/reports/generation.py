@@ -47,7 +47,6 @@ from engine.core import limits
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.extras import missing_extra
 from engine.core.ids import qualified_ref
 from engine.history.export.exporter import export_progress
 from engine.history.readable import fetch_one
@@ -295,9 +294,6 @@ class ReportGenerator:
 
     def _query_section(self, part: ReportPart, query: Query, table_name: str) -> Section | None:
         query, notes = self._in_period(query) if part.is_tile else (query, ())
-        is_detection_off = not self._services.config.analytics.enabled or missing_extra("analytics")
-        if is_detection_off and "measure_changes" in query.spec.sql:
-            notes += ("Anomaly detection is off, so changes of durations and metrics are missing.",)
         self.queries.append(self._describe_query(part, query))
         with _naming(query):
             rows = self.run(query, part.parameters)

@@ -56,7 +56,7 @@ def changes(query):
 def detected_changes(query):
     """Return the report's changes for daily jobs, given the measures of each up to its end."""
 
-    def of(jobs):
+    def of(jobs, is_detection_on=True):
         runs, values, findings = [], [], [NO_FINDINGS]
         for job, measures in jobs.items():
             days = pd.date_range(end=UNTIL, periods=len(measures["rows"]) + 1)[:-1]
@@ -75,7 +75,7 @@ def detected_changes(query):
             found = watch(
                 job, own, at_us[-1], metrics=metrics, replayed_since_us=at_us[-7] - DAY_US
             )
-            findings += map(finding_row, found)
+            findings += map(finding_row, found if is_detection_on else ())
         tables = {"executions": runs, "run_metrics": values, "findings": findings}
         tables = {name: pd.concat(frames) for name, frames in tables.items()}
         claims = {job: change for job, change, *_ in query("changes-by-job", **tables)}
@@ -169,6 +169,21 @@ def test_each_change_of_a_measure_is_named(detected_changes):
     }
     slow_once = {"rows": usual, "duration": np.append(60 * usual[:-1], 300_000)}
     assert detected_changes(changed | {"slow once": slow_once}) == {name: name for name in changed}
+
+
+def test_a_plain_shift_is_reported_without_anomaly_detection(detected_changes):
+    usual = np.round(np.random.default_rng(1).normal(1000, 20, 14))
+    is_new = np.arange(14) >= 8
+    changed = {
+        "Rose": {"rows": usual * np.where(is_new, 2, 1)},
+        "Fell": {"rows": usual, "errors": np.where(is_new, 1, 3)},
+        "Dropped to zero": {"rows": [*usual[:-1], 0]},
+        "Slower": {"rows": usual, "duration": usual * np.where(is_new, 180, 60)},
+        "Faster": {"rows": usual, "duration": usual * np.where(is_new, 20, 60)},
+    }
+    chance = {"rows": usual, "rejected": [1, 1, 2, 1, 3, 1, 1, 2, 2, 1, 2, 4, 2, 0]}
+    found = detected_changes(changed | {"chance": chance}, is_detection_on=False)
+    assert found == {name: name for name in changed}
 
 
 @pytest.mark.slow
