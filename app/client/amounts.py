@@ -18,10 +18,10 @@ from engine.core.numbers import Separator, proven_separator
 def check_amounts(
     rows: Iterable[Mapping[str, Any]], plan: Plan, reading: Reading
 ) -> tuple[Plan, Reading]:
-    """Add a note on values that are no numbers, and the decimal separator that a file proves."""
+    """Add the decimal separator that a file proves, and notes on values that are left out."""
     targets = [*plan.metrics.values(), *(target for target in USAGE if target in plan.columns)]
     proven: set[Separator] = set()
-    texts, examples, is_ambiguous = Counter[str](), dict[str, Any](), False
+    texts, ambiguous = _Cells(), _Cells()
     for row in rows if targets else ():
         values = RowValues(row, plan.columns)
         proven.add(proven_separator(values.text(plan.duration_field)))
@@ -31,15 +31,32 @@ def check_amounts(
             proven.add(proven_separator(str(value).strip()))
             try:
                 if number_of(value, reading.spelling) is None:
-                    texts[plan.columns[target]] += 1
-                    examples.setdefault(plan.columns[target], value)
+                    texts.add(plan.columns[target], value)
             except Unreadable:
-                is_ambiguous = True
-    if is_ambiguous and len(separators := proven - {""}) == 1:
+                ambiguous.add(plan.columns[target], value)
+    notes = texts.describe("no number")
+    if ambiguous.counts and len(separators := proven - {""}) == 1:
         reading = replace(reading, decimal=separators.pop())
-    notes = (
-        f"{column!r} has no number in {counted(count, 'row')}, such as {shown(examples[column])}; "
-        "those runs are imported without it"
-        for column, count in texts.items()
-    )
+    else:
+        hint = "To keep it, pass --decimal . or --decimal , when you first import these runs"
+        notes += [f"{note}. {hint}" for note in ambiguous.describe("an ambiguous number")]
     return replace(plan, notes=(*plan.notes, *notes)), reading
+
+
+class _Cells:
+    """Counts the cells that have one problem, and keeps an example for each column."""
+
+    def __init__(self) -> None:
+        self.counts = Counter[str]()
+        self._examples: dict[str, object] = {}
+
+    def add(self, column: str, value: object) -> None:
+        self.counts[column] += 1
+        self._examples.setdefault(column, value)
+
+    def describe(self, problem: str) -> list[str]:
+        return [
+            f"{column!r} has {problem} in {counted(count, 'row')}, such as "
+            f"{shown(self._examples[column])}; those runs are imported without it"
+            for column, count in self.counts.items()
+        ]

@@ -309,16 +309,13 @@ class _Row(RowValues):
         }
 
     def _amount(self, target: str) -> float | str | None:
-        """Return a field's number, or else its text. An ambiguous number refuses the row."""
+        """Return a field's number, or else its text, which includes an ambiguous number."""
         if (value := self.quantity(target)) is None:
             return None
-        try:
+        with suppress(Unreadable):
             number = number_of(value, self.spelling)
-        except Unreadable as error:
-            self.refuse(target, str(error), error.hint)
-            return None
-        if number is not None and abs(number) < _AMOUNT_MAX:
-            return int(number) if number == int(number) else float(number)
+            if number is not None and abs(number) < _AMOUNT_MAX:
+                return int(number) if number == int(number) else float(number)
         return str(value)[:100]
 
     def count(self, target: str) -> int | None:

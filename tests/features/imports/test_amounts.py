@@ -7,7 +7,6 @@ import pytest
 from app.client.history_import import plan_import
 from app.client.past_runs import Reading, to_document
 from app.client.sheets import Sheet
-from engine.core.errors import InvalidDocument
 
 
 @pytest.fixture
@@ -28,10 +27,9 @@ def imported(tmp_path):
     ("separator", "value", "decimal"), [(";", "1.200", ","), (",", "1,200", ".")]
 )
 def test_an_ambiguous_number_asks_for_the_decimal_separator(imported, separator, value, decimal):
-    with pytest.raises(InvalidDocument) as refusal:
-        imported(separator, [value, "987"])
-    [problem] = refusal.value.problems
-    assert (value in problem.reason, "--decimal" in problem.hint) == (True, True)
+    values, notes = imported(separator, [value, "987"])
+    assert values == [value, 987]
+    assert any(f"in 1 row, such as '{value}'" in note and "--decimal" in note for note in notes)
     assert imported(separator, [value, "987"], decimal=decimal)[0] == [1200, 987]
 
 
