@@ -103,7 +103,7 @@ class Finding:
     def is_single_slow_run(self) -> bool:
         """Whether one run only needed more time or memory, on a night that was normal otherwise.
 
-        Charts mark such a run. It is not listed with the anomalies, and raises no alert.
+        Charts mark such a run. The console does not list it with the anomalies.
         """
         is_cost = self.signal == "duration" or self.metric in ("cpu_ms", "peak_memory_bytes")
         is_slow = self.value > self.high and self.score < CERTAIN_SCORE

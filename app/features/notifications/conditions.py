@@ -92,7 +92,7 @@ def _anomaly_alerts(view: View, now: Instant) -> Iterator[Alert]:
     for finding in view.findings():
         # The anomalies of imported jobs and of workflow steps store the name of their job.
         has_job = not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
-        if finding.state is not FindingState.OPEN or not has_job or finding.is_single_slow_run:
+        if finding.state is not FindingState.OPEN or not has_job:
             continue
         kind, job = AlertKind.FINDING, view.job(finding.job_id)
         own = IncidentIdentity(topic=Topic.ANOMALY, subject=finding.id)
