@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import streamlit as st
 
@@ -27,6 +27,9 @@ from app.console.widgets.format import plain
 from app.console.widgets.palette import palette
 from engine.core.alarms import AlarmCode
 from engine.core.english import counted
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
 STYLE = Path(__file__).parent / "console" / "style.css"
@@ -75,8 +78,8 @@ def main() -> None:
 def user_menu(console: Console, manual: Any) -> None:
     """Show the menu that has the time zone, the manual and the account."""
     label = plain(console.person) or "Manual and options"
-    icon = ":material/person:" if console.person else ":material/tune:"
-    with st.popover(label, icon=icon, width="stretch", key="person"):
+    icon = ":material/person:" if console.person else ":material/help:"
+    with st.popover(label, icon=icon, type="tertiary", key="person"):
         if manual:
             st.page_link(manual, width="stretch")
         console.choose_zone()
@@ -85,38 +88,41 @@ def user_menu(console: Console, manual: Any) -> None:
 
 @st.fragment(run_every="15s", key="foot")
 def sidebar_footer(console: Console) -> None:
-    """Show the node and the cluster's leader in the sidebar, refreshing every 15 seconds.
+    """Show the state of the cluster in the sidebar, refreshing every 15 seconds.
 
     The refresh also redraws a page after the browser has reconnected to the console's server, which
     would not happen otherwise.
     """
-    try:
-        status = console.client.cluster.status()
-    except Unreachable:
-        st.markdown(":red-badge[:material/cloud_off: not reachable]")
-        return
-    except ApiError as error:
-        if has_session_expired(error):
-            st.rerun()
-        st.markdown(f":red-badge[:material/error: {error.code.replace('_', ' ').lower()}]")
-        st.caption(plain(error.message))
-        return
+    with st.container(key="cluster_status"):
+        try:
+            status = console.client.cluster.status()
+        except Unreachable:
+            st.markdown(":red[● &nbsp; not reachable]")
+        except ApiError as error:
+            if has_session_expired(error):
+                st.rerun()
+            st.markdown(f":red[● &nbsp; {plain(error.message)}]")
+        else:
+            leader = f"leader {status['leader']}" if status["leader"] else "no leader"
+            details = f"{status['node_id']} · v{status['version']} · {leader}"
+            st.markdown(_cluster_state(status), help=plain(details))
+
+
+def _cluster_state(status: types.ClusterStatus) -> str:
+    """Describe the cluster in one line of Markdown, which is quiet while all is well."""
     size = len(status["nodes"])
     down = {node["node_id"] for node in status["nodes"] if not node.get("connected", True)}
     alarms = status.get("alarm_details", [])
     down |= {alarm["subject"] for alarm in alarms if alarm["code"] == AlarmCode.NODE_UNREACHABLE}
     kind = "single node" if size == 1 else f"{size} nodes"
     if down or not status["leader"]:
-        badge = f":red-badge[:material/error: {size - len(down)} of {counted(size, 'node')}]"
-    elif alarms:
-        badge = f":orange-badge[:material/warning: {kind}, {counted(len(alarms), 'alarm')}]"
-    else:
-        badge = f":green-badge[:material/bolt: {kind}]"
-    leader = status["leader"] or "no leader"
-    st.markdown(f"{badge} :gray-badge[leader {leader}]")
-    if status.get("held"):
-        st.markdown(":orange-badge[:material/back_hand: standby: runs no jobs]")
-    st.caption(f"{status['node_id']} · v{status['version']}")
+        leaderless = "" if status["leader"] else ", no leader"
+        return f":red[● &nbsp; {size - len(down)} of {counted(size, 'node')}{leaderless}]"
+    notes = ["standby: runs no jobs"] if status.get("held") else []
+    notes += [counted(len(alarms), "alarm")] if alarms else []
+    if notes:
+        return f":orange[● &nbsp; {', '.join([kind, *notes])}]"
+    return f":green[●] &nbsp; :gray[{kind}]"
 
 
 main()

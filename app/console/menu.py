@@ -42,9 +42,8 @@ class Menu:
         with st.container(gap=None, key="menu"):
             for title, icon in MENU.items():
                 if tabs := self._tabs_of(title):
-                    is_current = title == self._current.page.section
-                    place = st.container(key="menu_current") if is_current else st
-                    place.page_link(
+                    state = "current" if title == self._current.page.section else "other"
+                    st.container(key=f"menu_{state}_{title}").page_link(
                         self._targets[tabs[0].path], label=title, icon=icon, width="stretch"
                     )
 

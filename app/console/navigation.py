@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Callable, Container
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from streamlit.string_util import validate_icon_or_emoji
 
+from app.console.former_pages import FORMER_PAGES
 from app.console.login import show_missing_permission
 from app.console.page import Page
 from app.console.session import Console
@@ -16,22 +17,30 @@ from app.console.widgets.live import showing_errors
 from app.feature import features
 
 MENU: Final = {
-    "Overview": ":material/space_dashboard:",
-    "Jobs": ":material/list_alt:",
-    "Workflows": ":material/account_tree:",
-    "Runs": ":material/history:",
-    "Alerts": ":material/notifications:",
-    "Events": ":material/bolt:",
-    "Insights": ":material/insights:",
+    "Overview": ":material/dashboard:",
+    "Jobs": ":material/format_list_bulleted:",
+    "Runs": ":material/schedule:",
+    "Replay": ":material/skip_next:",
+    "Explore": ":material/show_chart:",
+    "Anomalies": ":material/vital_signs:",
+    "Schedules": ":material/clear_all:",
     "SQL": ":material/database:",
-    "Reports": ":material/summarize:",
+    "Reports": ":material/lab_profile:",
     "Marketplace": ":material/storefront:",
-    "Cluster": ":material/hub:",
-    "Settings": ":material/settings:",
+    "Settings": ":material/tune:",
 }
 """The menu's entries and their icons. A new feature gets a tab in one of them, not an entry."""
 SECTIONS: Final = (*MENU, "")
 """The sections that a page can name. A hidden page that belongs to no entry names none."""
+FORMER_SECTIONS: Final = {
+    "Workflows": "Jobs",
+    "Events": "Jobs",
+    "Insights": "Explore",
+    "Alerts": "Settings",
+    "Cluster": "Settings",
+}
+"""The entries of earlier releases, which the pages of extensions may still name."""
+_FORMER_PAGE: Final = Page("Chronos", ":material/arrow_forward:", 0, "", hidden=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,13 +76,17 @@ def is_offered(page: Page, console: Console) -> bool:
 
 def find_pages() -> list[ConsolePage]:
     """Return the pages of all features, in the order of the menu."""
-    pages: dict[str, ConsolePage] = {}
+    pages = {
+        path: ConsolePage(path, _FORMER_PAGE, replacement.open)
+        for path, replacement in FORMER_PAGES.items()
+    }
     for feature in features():
         for name in feature.page_modules():
             path = name.rpartition(".")[2]
             with feature.isolate(f"page {path}"):
                 module = importlib.import_module(name)
-                entry = ConsolePage(path, module.PAGE, module.render)
+                section = FORMER_SECTIONS.get(module.PAGE.section, module.PAGE.section)
+                entry = ConsolePage(path, replace(module.PAGE, section=section), module.render)
                 if not feature.is_builtin:
                     _check_page(entry, pages)
                 pages[path] = entry

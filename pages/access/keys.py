@@ -14,7 +14,7 @@ from app.console.table import Column, Link, table, text, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.groups import group_choice
-from app.console.widgets.layout import card, confirm_button, empty_state
+from app.console.widgets.layout import confirm_button, empty_state, section
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.english import counted
@@ -57,7 +57,7 @@ def _applies(key: types.Key, namespace: str) -> bool:
 
 
 def _table(console: Console, keys_by_name: dict[str, types.Key]) -> None:
-    with card("API keys", counted(len(keys_by_name), "key"), key="keys_kept"):
+    with section("API keys", counted(len(keys_by_name), "key"), key="keys_kept"):
         columns: list[Column[types.Key]] = [
             Column(
                 "Name",
@@ -98,7 +98,7 @@ def _describe_access(key: types.Key) -> str:
 
 
 def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
-    with card("New API key", key="key_form"):
+    with section("New API key", key="key_form"):
         name = st.text_input("Name", key="key_name", placeholder="ci").strip()
         if console.namespace:
             st.session_state.setdefault("key_place", console.namespace)
@@ -134,7 +134,7 @@ def _form(console: Console, *, is_admin: bool, has_roles: bool) -> None:
 
 def _key_details(console: Console, key: types.Key) -> None:
     name = key["name"]
-    with card(plain(name), plain(key["description"]), key="key_chosen"):
+    with section(plain(name), plain(key["description"]), key="key_chosen"):
         row = st.container(horizontal=True, vertical_alignment="bottom")
         overlap = row.selectbox(
             "Old secret remains valid for", OVERLAPS, key="key_overlap", width=220

@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.table import Column, Link, table, text
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state
+from app.console.widgets.layout import confirm_button, empty_state, section
 from engine.core.english import counted
 from pages.access.access_form import PASSWORDS_NEED_LOGINS, set_new_password
 from pages.access.roles import TEAM_ROLES
@@ -50,7 +50,7 @@ def _member_form(console: Console, teams: dict[str, types.Team]) -> None:
         hint = "Ask an administrator of the cluster to create a team that has only your namespace."
         empty_state("No team yet", hint, key="no_team")
         return
-    with card("Add a member", "or change a member's role", key="member_form"):
+    with section("Add a member", "or change a member's role", key="member_form"):
         row = st.container(horizontal=True, vertical_alignment="bottom")
         name = row.text_input("User name", key="member_name", placeholder="ann").strip()
         team = row.selectbox("Team", [*teams], key="member_team")
@@ -87,7 +87,7 @@ def _scope_of(user: types.User) -> str:
 def _table(
     console: Console, users: dict[str, types.User], access: dict[str, list[str]], *, is_admin: bool
 ) -> None:
-    with card("Users", counted(len(access), "user"), key="everybody"):
+    with section("Users", counted(len(access), "user"), key="everybody"):
         columns: list[Column[str]] = [
             Column("Name", lambda name: text(name, Link("", {"id": name})), order=str),
             Column("Roles", lambda name: " · ".join(access[name]) or "no access", style="prose"),
@@ -105,7 +105,7 @@ def _table(
 
 
 def _teams(console: Console, teams: list[types.Team]) -> None:
-    with card("Teams", "users who share namespaces", key="teams"):
+    with section("Teams", "users who share namespaces", key="teams"):
         columns: list[Column[types.Team]] = [
             Column(
                 "Name",
@@ -137,7 +137,7 @@ def _login_method(user: types.User | None) -> str:
 def _user_details(
     console: Console, name: str, user: types.User | None, teams: list[types.Team], *, is_admin: bool
 ) -> None:
-    with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
+    with section(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
         if owned := is_admin and console.client.owners.list_owned_resources(owner=name)["total"]:
             st.info(
                 f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "

@@ -11,7 +11,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.table import Column, Link, badge, table, text
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.layout import card, empty_state
+from app.console.widgets.layout import empty_state, section
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def owners(console: Console) -> None:
         empty_state("No resource has an owner", hint, key="owners")
         return
     entries.sort(key=lambda entry: not entry["suspended_reason"])
-    with card("Owners", counted(len(entries), "resource"), key="owners_list"):
+    with section("Owners", counted(len(entries), "resource"), key="owners_list"):
         columns: list[Column[types.OwnedResource]] = [
             Column(
                 "Resource",
@@ -74,7 +74,7 @@ def _job_link(resource: str) -> Link | None:
 
 
 def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None:
-    with card("Transfer ownership", key="owners_transfer"):
+    with section("Transfer ownership", key="owners_transfer"):
         names = st.multiselect(
             "Resources", [entry["resource"] for entry in entries], key="owners_selected"
         )

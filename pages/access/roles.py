@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.guard.roles import BUILT_IN
 from engine.model.kinds.role import permissions
 from engine.model.permission import NAMESPACE_ADMIN, covers
@@ -30,7 +30,7 @@ def role_choice(console: Console, label: str, default: str, *, key: str) -> str:
 def roles(console: Console) -> None:
     """Show the permissions of a role, and the users and API keys that have a permission."""
     left, right = st.columns(2)
-    with left, card("Role permissions", key="role_permits"):
+    with left, section("Role permissions", key="role_permits"):
         by_name = all_roles(console)
         name = st.selectbox("Role", list(by_name), key="role_shown", bind="query-params")
         role = by_name[name]
@@ -44,7 +44,7 @@ def roles(console: Console) -> None:
                 "These permissions do not apply to what the user wrote themselves: "
                 f"{plain(', '.join(role['not_own']))}."
             )
-    with right, card("Users by permission", key="who_can"):
+    with right, section("Users by permission", key="who_can"):
         every = sorted(permissions())
         permission = st.selectbox(
             "Permission", every, every.index(DEFAULT_PERMISSION), key="who_permission"

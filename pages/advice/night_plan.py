@@ -15,7 +15,7 @@ from app.console.table import Column, Link, table, text
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button
+from app.console.widgets.layout import confirm_button, section
 from app.features.advice.plan_calls import (
     DEPENDENCY_EFFECT,
     MEASURES,
@@ -115,7 +115,7 @@ def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
     if machines := sorted(
         peaks.keys() & {run["machine"] for run in runs}, key=lambda name: -peaks[name]
     ):
-        with card(
+        with section(
             "The busiest night", f"with recent durations · times in {console.zone}", key="night"
         ):
             machine = st.selectbox("Machine or target", machines) if machines[1:] else machines[0]
@@ -195,7 +195,7 @@ def _offered_dependencies(console: Console, plan: types.PlannedNight) -> None:
     }
     if not offers:
         return
-    with card("Observed order", "Only their start times keep these jobs in order.", key="order"):
+    with section("Observed order", "Only their start times keep these jobs in order.", key="order"):
         labels = st.multiselect("Dependencies to add", offers, default=[*offers])
         if chosen := [offers[label] for label in labels]:
             confirm_button(

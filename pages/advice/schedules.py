@@ -10,7 +10,7 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from pages.advice.cards import applied_card, recommendation_card, trial_button
 from pages.advice.night_plan import night_plan
 from pages.advice.ranked_list import ranked_list
@@ -19,7 +19,9 @@ from pages.jobs.canaries import canary_card
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Recommendations", ":material/schedule:", 0, "Insights", keywords="smart schedules")
+PAGE = Page(
+    "Schedules", ":material/schedule:", 0, "Schedules", keywords="smart recommendations plan"
+)
 VIEWS = ["All jobs", "Plan the night"]
 JOBS_MAX = 1000
 
@@ -100,7 +102,7 @@ def _job_advice(console: Console, ref: str) -> None:
 
 def _unchanged_schedule(console: Console, job: types.Job, advice: types.Recommendations) -> None:
     """Show why no other schedule is recommended, and offer a trial."""
-    with card("Schedule", key="suggestion"):
+    with section("Schedule", key="suggestion"):
         st.markdown(f"Current &nbsp; `{advice['schedule']}`")
         st.caption(plain(f"No change is suggested: {advice['why']}."))
         may_try = advice.get("allows_trial", True) and not job.get("canary")

@@ -49,7 +49,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Anomalies", ":material/troubleshoot:", 1, "Insights", keywords="slower slow unusual outlier"
+    "Anomalies", ":material/troubleshoot:", 1, "Anomalies", keywords="slower slow unusual outlier"
 )
 STATES = ["open", "acknowledged", "muted", "resolved"]
 DEFAULT_STATES = ["open", "acknowledged"]

@@ -10,7 +10,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import percent
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -82,7 +82,7 @@ def precision(console: Console) -> None:
     total = result["total"]
     if not total["false_positives"] and not total["expected"]:
         return
-    with card("Precision", "last 30 days", key="precision"):
+    with section("Precision", "last 30 days", key="precision"):
         st.caption(
             f"{percent(total['precision'])}: {total['false_positives']:,} of {total['reported']:,} "
             "marked as not an anomaly. Those that nobody has reviewed count as correct."

@@ -18,7 +18,7 @@ from app.console.widgets.button_keys import resource_key
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import clock, localize_timestamps, plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.time_range import ALL_TIME, TimeRange, time_range_control
 from app.features.audit.client import describe_protection, export_lines
 from engine.core.english import counted
@@ -198,7 +198,7 @@ def _outcome_text(record: types.AuditRecord) -> str:
 
 def _record(console: Console, record: types.AuditRecord) -> None:
     subject = plain(_subject(record))
-    with card(
+    with section(
         f"{plain(record['user_id'] or 'unknown')}: {record['action'].replace('_', ' ')}",
         clock(record["timestamp"], console.zone),
         key="record",
@@ -219,7 +219,7 @@ def _record(console: Console, record: types.AuditRecord) -> None:
 def _proof(console: Console) -> None:
     state, status = console.client.audit.show_head(), console.client.audit.show_status()
     head = state["head"]
-    with card("Integrity", counted(state["size"], "record"), key="proof"):
+    with section("Integrity", counted(state["size"], "record"), key="proof"):
         reason = localize_timestamps(status["reason"], console.zone)
         st.markdown(f"{VERDICTS[status['verified']]} {plain(reason)}")
         if head is not None:
@@ -239,7 +239,9 @@ def _holds(console: Console) -> None:
         holds = console.client.holds.list()
     except ApiError:  # users limited to some namespaces cannot list holds
         return
-    with card("Legal holds", "data under a hold is retained until the hold is lifted", key="holds"):
+    with section(
+        "Legal holds", "data under a hold is retained until the hold is lifted", key="holds"
+    ):
         for hold in holds:
             scope = ", ".join([*hold["namespaces"], *hold["jobs"], *hold["people"]])
             with st.container(horizontal=True, vertical_alignment="center"):

@@ -13,7 +13,7 @@ from app.console.session import Console
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.resource_form import edit_link, status_actions
 from engine.core.english import counted
 
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Capacity",
     ":material/groups:",
-    4,
-    "Insights",
+    14,
+    "Reports",
     keywords="workers autoscale scaling keda replicas pods hpa load plan",
     kinds=("scaler",),
     tab_once_used=("scaler",),
@@ -64,7 +64,7 @@ def _scaler(console: Console) -> str | None:
 
 def _plan(console: Console, plan: types.CapacityPlan) -> None:
     caption = f"{counted(plan['runs'], 'run')} of {counted(plan['jobs'], 'job')}"
-    with card("Workers needed over the next day", caption, key="capacity_plan"):
+    with section("Workers needed over the next day", caption, key="capacity_plan"):
         with st.container(horizontal=True):
             st.metric("Worker-hours", f"{plan['worker_hours']:,.1f}")
             st.metric("Peak workers", f"{plan['most']:,}")
@@ -87,7 +87,7 @@ def _plan(console: Console, plan: types.CapacityPlan) -> None:
 
 
 def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
-    with card("Upcoming runs", "by hour, with the busiest jobs first", key="capacity_hours"):
+    with section("Upcoming runs", "by hour, with the busiest jobs first", key="capacity_hours"):
         st.dataframe(
             pd.DataFrame(
                 {
@@ -115,7 +115,7 @@ def _minutes(minutes: float) -> str:
 
 
 def _backtest(console: Console, scaler: str | None, namespaces: list[str] | None) -> None:
-    with card(
+    with section(
         "Comparison with reactive scaling",
         "a simulation of the last seven days",
         key="capacity_past",

@@ -11,7 +11,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, is_form_open, status_actions
 from pages.backups.backup_form import backup_form, restore_command
 from pages.backups.location_error import location_error
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Backups",
     ":material/backup:",
-    2,
-    "Cluster",
+    -38,
+    "Settings",
     needs="admin:cluster",
     keywords="restore recovery disaster snapshot nightly copy s3 bucket point in time",
     kinds=("backup",),
@@ -63,7 +63,7 @@ def _backup_card(
 ) -> None:
     name = status["backup"]
     title = f"{plain(name)} &nbsp; {BADGES[status['state']]}"
-    with card(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
+    with section(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
         location_error(console, name, status["fault"], console.client.backups.take_over)
         if status["since"]:
             start = "Before this error, you could" if status["fault"] else "You can"

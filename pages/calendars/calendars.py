@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.upload import uploaded_text
 from app.formats.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
@@ -87,7 +87,7 @@ def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
     description = f"not listing the weekly closed days · known through {calendar['through']}"
     if (events := calendar.get("events")) and events["last"]:
         description += f" · last event on {events['last']}"
-    with card("Closed days", description, key="closed"):
+    with section("Closed days", description, key="closed"):
         starts = [day["from"] for day in calendar["closed"]]
         starts += [span["from"] for span in calendar["spans"]]
         years = sorted({text[:4] for text in starts + calendar["dates"]})
@@ -120,7 +120,7 @@ def _today() -> str:
 
 
 def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
-    with card("Jobs that use this calendar", key="observers"):
+    with section("Jobs that use this calendar", key="observers"):
         if not calendar["jobs"]:
             st.caption(
                 "No job uses this calendar. Select it in the job editor, or name it in a "
@@ -153,7 +153,7 @@ def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
 def _form(console: Console, stored: types.BusinessCalendar | None) -> None:
     base: types.CalendarRequest = stored or BLANK
     version = f"{base['name']}_{stored['version'] if stored else 0}"
-    with card("Edit calendar" if stored else "New calendar", key="calendar_form"):
+    with section("Edit calendar" if stored else "New calendar", key="calendar_form"):
         document = _fields(console, base, version)
         save, check = st.columns(2)
         unread = document is None

@@ -16,7 +16,7 @@ from app.console.table import Column, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
+from app.console.widgets.layout import confirm_button, empty_state, header, section, unreachable
 from app.console.widgets.resource_form import edit_link, in_chosen_namespace, status_actions
 from app.console.widgets.states import select_status
 from engine.model.faults import FAULTS
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Chaos experiments",
     ":material/science:",
-    7,
-    "Cluster",
+    -33,
+    "Settings",
     needs="experiment:read",
     keywords="chaos fault injection game day resilience outage",
     kinds=("experiment",),
@@ -127,7 +127,7 @@ def render(console: Console) -> None:
     ]
     selected = select_status(console, "experiment", experiments, columns, STATES, labels=LABELS)
     chosen, runs = selected["experiment"], selected["state"] in ACTIVE_STATES
-    with card(plain(chosen), "", key="experiment"):
+    with section(plain(chosen), "", key="experiment"):
         st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
             console, chosen, runs
         )

@@ -14,7 +14,7 @@ from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, manual_link, plain
-from app.console.widgets.layout import card, header, unreachable
+from app.console.widgets.layout import header, section, unreachable
 from app.features.cluster.client import drain_and_remove
 from engine.core.alarms import AlarmCode
 from engine.core.english import counted
@@ -22,7 +22,9 @@ from engine.core.english import counted
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Nodes", ":material/hub:", 0, "Cluster", keywords="cluster leader raft health alarms")
+PAGE = Page(
+    "Nodes", ":material/hub:", -40, "Settings", keywords="cluster leader raft health alarms"
+)
 CATCH_UP_OPTION = "Run them according to each job's policy"
 MOST_CURRENT = "the most current node"
 HANDOVER_POLLS = 12
@@ -221,7 +223,7 @@ def _live(console: Console) -> None:
             icon=":material/database_off:",
         )
     cluster = f"of cluster {status['cluster_id']}, " if status.get("cluster_id") else ""
-    with card("Members", f"{cluster}as reported by {plain(status['node_id'])}", key="nodes"):
+    with section("Members", f"{cluster}as reported by {plain(status['node_id'])}", key="nodes"):
         nodes = status["nodes"]
         for node in nodes:
             _show_progress(node)

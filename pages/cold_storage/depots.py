@@ -11,7 +11,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.table import Column
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import ResourceForm, edit_link, status_actions
 from app.console.widgets.states import select_status
 from pages.backups.location_error import location_error
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Cold storage",
     ":material/warehouse:",
-    6,
-    "Cluster",
+    -34,
+    "Settings",
     needs="admin:cluster",
     keywords="depots old history archive parquet s3 bucket storage disk retention lake",
     kinds=("depot",),
@@ -64,7 +64,7 @@ def render(console: Console) -> None:
         ),
     ]
     depot = select_status(console, "depot", depots, columns, STATES, labels=LABELS, noun="location")
-    with card(plain(depot["depot"]), "", key="depot"):
+    with section(plain(depot["depot"]), "", key="depot"):
         location_error(console, depot["depot"], depot["fault"], console.client.depots.take_over)
         if depot["last_day"]:
             st.caption("You can query these attempts with SQL, filtering by day:")

@@ -10,7 +10,7 @@ from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.features.compliance.client import download_report, status_label, totals
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def render(console: Console) -> None:
 
 def _controls(report: types.FrameworkReport) -> None:
     controls = sorted(report["controls"], key=lambda control: [*BADGES].index(control["status"]))
-    with card(totals(report), report["edition"], key="controls"):
+    with section(totals(report), report["edition"], key="controls"):
         for control in controls:
             badge = BADGES[control["status"]].format(status_label(control))
             name = f"**{plain(control['control_id'])}** {plain(control['control_name'])}"
@@ -84,7 +84,7 @@ def _controls(report: types.FrameworkReport) -> None:
 def _attest(console: Console) -> None:
     """Show the form for attesting to an activity that Chronos cannot observe."""
     with (
-        card("Manual evidence", "for activities that Chronos cannot observe", key="attest"),
+        section("Manual evidence", "for activities that Chronos cannot observe", key="attest"),
         st.form("attestation", border=False),
     ):
         deed = st.selectbox("Activity", list(ACTIVITIES), format_func=ACTIVITIES.__getitem__)
@@ -101,7 +101,7 @@ def _attest(console: Console) -> None:
 
 
 def _files(console: Console, framework: str) -> None:
-    with card("Report", "with the current evidence", key="report"):
+    with section("Report", "with the current evidence", key="report"):
         form = st.selectbox("Format", list(FILES), label_visibility="collapsed")
         st.download_button(
             "Download",

@@ -7,7 +7,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.upload import show_file_problems
 from app.formats.cloud_bills import read_bill
 from engine.core.errors import InvalidDocument
@@ -18,7 +18,7 @@ def compare_bill(console: Console) -> None:
     names = [rate_document["name"] for rate_document in console.client.rates.list()]
     if not names:
         return
-    with card("Compare with a bill", "a FOCUS file or an AWS Cost and Usage Report", key="bill"):
+    with section("Compare with a bill", "a FOCUS file or an AWS Cost and Usage Report", key="bill"):
         file = st.file_uploader(
             "Bill",
             type=["csv", "parquet", "gz", "json"],

@@ -21,7 +21,7 @@ from app.console.table import (
 )
 from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import (
@@ -40,8 +40,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Costs",
     ":material/payments:",
-    3,
-    "Insights",
+    13,
+    "Reports",
     keywords="money bill price budget spend expensive dearer cheaper chargeback finops cloud",
     kinds=("rate", "budget"),
 )
@@ -126,7 +126,7 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
     )
     prices = console.client.cost.list_prices()["services"]
     services = {price["title"]: price["name"] for price in prices}
-    with card("Compute service", "published prices, without free tiers", key="rate"):
+    with section("Compute service", "published prices, without free tiers", key="rate"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             title = st.selectbox("Service", [*services])
             cpus = st.number_input("CPUs", 0.1, 1024.0, 1.0, 0.25)
@@ -183,7 +183,7 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
         f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
         f"in the same part of {causes['previous_period']}"
     )
-    with card(plain(dollars(causes["change"], signed=True)), plain(caption), key="why"):
+    with section(plain(dollars(causes["change"], signed=True)), plain(caption), key="why"):
         for reason in causes["reasons"]:
             with st.container(horizontal=True, vertical_alignment="center"):
                 amount = plain(dollars(reason["change"], signed=True))
@@ -214,7 +214,7 @@ def _days(console: Console, summary: types.CostSummary, runs: RunFilter) -> None
         "series": {"dollars": [day["cost"] for day in days]},
         "tones": ["calm"],
     }
-    with card("Cost by day", "in US dollars", key="cost_days"):
+    with section("Cost by day", "in US dollars", key="cost_days"):
         explore_days(console, chart, runs, key="cost_days")
         run_links(
             console, runs, _costs_sql(console, runs.period, "day", "day"), {"zone": console.zone}
@@ -246,7 +246,7 @@ def _groups(console: Console, period: str, runs: RunFilter) -> None:
             namespace=console.namespace,
         )["entries"]
 
-    with card("Cost breakdown", key="cost_groups"):
+    with section("Cost breakdown", key="cost_groups"):
         has_teams = any(
             entry["execution_count"] and entry["name"] != UNGROUPED for entry in costs_by("Team")
         )
@@ -312,7 +312,9 @@ def _group_table(console: Console, group: str, all_entries: list[types.Chargebac
 
 
 def _budgets(console: Console) -> None:
-    with card("Budgets", "projected from the schedules and the cost of runs so far", key="budgets"):
+    with section(
+        "Budgets", "projected from the schedules and the cost of runs so far", key="budgets"
+    ):
         for budget in console.client.cost.list_budget_states()["budgets"]:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.badge(
@@ -326,7 +328,7 @@ def _budgets(console: Console) -> None:
 
 
 def _savings(console: Console) -> None:
-    with card("Potential savings", "in the last 28 days", key="savings"):
+    with section("Potential savings", "in the last 28 days", key="savings"):
         if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
             return
         savings = console.client.cost.list_savings()["savings"]

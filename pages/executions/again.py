@@ -14,7 +14,7 @@ from app.console.session import Console, show_error
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.options import OptionsDraft, options_form
 from app.console.widgets.schema_form import EMPTY_VALUES, pairs_text
 from app.console.widgets.target import METHODS
@@ -61,7 +61,7 @@ def render(console: Console) -> None:
     left, right = st.columns([3, 2])
     with (
         left,
-        card(
+        section(
             "Request", "from the job's current definition, which is not changed", key="again_form"
         ),
     ):
@@ -70,7 +70,7 @@ def render(console: Console) -> None:
         else:
             requested = _form(form, usual)
     change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
-    with right, card("Differences", "from the original request", key="again_differences"):
+    with right, section("Differences", "from the original request", key="again_differences"):
         if change is None:
             return
         _preview_and_run(console, job, original, change)

@@ -16,7 +16,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.format import clock, plain, short_day
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from engine.model.runs.stack import STACK_FILE, is_hidden
 from pages.changes.changes import show_changes
 from pages.executions.run_actions import run_actions
@@ -157,5 +157,7 @@ def _watch(console: Console, shown: ShownRun, identity: str) -> None:
     run = (now.steps and now.steps.step_run) or now.execution
     if progress := run.get("progress"):  # nodes of earlier releases do not report progress
         ends = console.time_of(run, progress["ends_at"])
-        with card("Progress", f"ends about {ends}" if progress["ends_at"] else "", key="progress"):
+        with section(
+            "Progress", f"ends about {ends}" if progress["ends_at"] else "", key="progress"
+        ):
             st.progress(progress["share"], plain(progress_words(progress)))

@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
 from pages.executions.log_viewer import line_links, text_pattern
@@ -65,7 +65,7 @@ def log_matches(console: Console, job: types.Job, text: str, period: TimeRange) 
         st.session_state[_STATE] = search
     runs = counted(search.runs_searched, "newest run" if search.cursor else "run")
     caption = f"{counted(len(search.matches), 'line')} in the logs of {runs}"
-    with card("Matching lines", caption, key="log_matches"):
+    with section("Matching lines", caption, key="log_matches"):
         has_retries = any(match["attempt"] > 1 for match in search.matches)
         lines = []
         for match in search.matches:

@@ -5,7 +5,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 
-PAGE = Page("Explore", ":material/query_stats:", 20, "Insights", hidden=True)
+PAGE = Page("Explore", ":material/query_stats:", 20, "Explore", hidden=True)
 PARAMS = {"calendar_job": "view_jobs", "calendar_zone": "view_zone"}
 
 

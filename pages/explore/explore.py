@@ -13,7 +13,7 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.pin import pin_button
 from app.console.widgets.run_filter import open_in_sql
 from app.console.widgets.time_range import RECENT_PRESETS, time_range_control
@@ -31,7 +31,7 @@ PAGE = Page(
     "Explore",
     ":material/query_stats:",
     -1,
-    "Insights",
+    "Explore",
     keywords="charts heatmap calendar statistics",
 )
 ZOOM, COMPARE = "Drag to zoom", "Drag to compare"
@@ -91,7 +91,7 @@ def _anomalies(console: Console, drawn: types.RunChart) -> None:
     if not marks:
         return
     marks.sort(key=itemgetter("rank"))
-    with card("Anomalies in this period", "the most harmful first", key="explore_anomalies"):
+    with section("Anomalies in this period", "the most harmful first", key="explore_anomalies"):
         for mark in marks[:ANOMALIES_SHOWN]:
             console.link(plain(mark["text"]), "anomalies", finding=mark["id"])
         if marks[ANOMALIES_SHOWN:]:

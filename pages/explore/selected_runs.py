@@ -12,7 +12,7 @@ from analytics.charts.view_sql import measure_of
 from app.console.session import Console
 from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.run_filter import links_row, open_in_sql
 from app.console.widgets.view_chart import ChartSpec
 from pages.explore.controls import show_params
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 def selected_runs(console: Console, spec: ChartSpec, selected: types.SelectedRuns) -> None:
     """Show the differences beside the list of runs."""
     left, right = st.columns([2, 3])
-    with left, card("What is different about these runs?", key="differences"):
+    with left, section("What is different about these runs?", key="differences"):
         st.caption(f"{selected['total']:,} selected, compared with {selected['others']:,} others")
         _differences(selected)
     is_partial = selected["total"] > len(selected["runs"])
     with (
         right,
-        card("Selected runs", f"the first {len(selected['runs'])}" * is_partial, key="selected"),
+        section("Selected runs", f"the first {len(selected['runs'])}" * is_partial, key="selected"),
     ):
         _runs(console, spec, selected)
         with links_row():

@@ -12,7 +12,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, empty_state
+from app.console.widgets.layout import confirm_button, empty_state, section
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ def _plan(console: Console, name: str) -> None:
             del st.session_state[PLAN]
             st.rerun()
 
-    with card("Preview", f"what pushing {plain(name)} would change", key="baseline_plan"):
+    with section("Preview", f"what pushing {plain(name)} would change", key="baseline_plan"):
         for cluster_plan in plan["clusters"]:
             changes = [
                 f"{change['result']} {change['thing']}" for change in cluster_plan["changes"]

@@ -13,7 +13,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_error
 from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import card, empty_state, unreachable
+from app.console.widgets.layout import empty_state, section, unreachable
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -122,7 +122,7 @@ def _nodes(cluster: types.FleetCluster) -> str | None:
 def _cluster_details(console: Console, cluster: types.FleetCluster) -> None:
     """Show a cluster's details, with links to its own console."""
     url, name = cluster["console"].rstrip("/"), cluster["cluster"]
-    with card(plain(name), cluster["version"] or "", key="fleet_cluster"):
+    with section(plain(name), cluster["version"] or "", key="fleet_cluster"):
         for reason in cluster["why"]:
             st.markdown(f":red[{plain(reason)}]")
         if cluster["failing"]:

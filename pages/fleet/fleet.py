@@ -17,8 +17,8 @@ from pages.fleet.upgrades import upgrades
 PAGE = Page(
     "Fleet",
     ":material/lan:",
-    5,
-    "Cluster",
+    -35,
+    "Settings",
     needs="cluster:read",
     keywords="clusters members regions control plane versions upgrade order baselines",
     kinds=("cluster", "baseline"),

@@ -10,7 +10,7 @@ import streamlit as st
 from analytics.charts.model_charts import forecast_chart
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import percent, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def past_forecasts(fetch: Callable[[], types.ForecastAccuracy], zone: str, subject: str) -> None:
     """Show past forecasts on request, because the node has to recompute them."""
-    with card("Past forecasts", f"{subject} · 14 days · times in {zone}", key="accuracy"):
+    with section("Past forecasts", f"{subject} · 14 days · times in {zone}", key="accuracy"):
         if not st.toggle("Compare with what happened", key="accuracy", bind="query-params"):
             return
         result = fetch()

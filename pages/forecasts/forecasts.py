@@ -29,7 +29,7 @@ from app.console.table import (
 from app.console.widgets import descriptions
 from app.console.widgets.explore import draw_chart, explore
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import card, empty_state, header, offer_history
+from app.console.widgets.layout import empty_state, header, offer_history, section
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
@@ -43,7 +43,7 @@ PAGE = Page(
     "Forecasts",
     ":material/online_prediction:",
     2,
-    "Insights",
+    "Schedules",
     keywords="tonight batch over end predict risk",
 )
 HORIZONS: Final = ["24h", "48h", "7d"]
@@ -139,7 +139,7 @@ def _load(console: Console) -> None:
     young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
     jobs = counted(forecast["jobs"], "job") + (" in all namespaces" if console.namespace else "")
     caption = f"{selected['unit']} · {jobs}{young} · {console.shared_axis_zone_caption()}"
-    with card("Load forecast", caption, key="load"):
+    with section("Load forecast", caption, key="load"):
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
         if selected["points"]:
             _links(console, measure.replace(" ", "_"))
@@ -198,7 +198,7 @@ def _batch(console: Console) -> None:
     now = datetime.now(ZoneInfo(console.zone))  # noqa: TID251
     begin, end = tonight(now)
     caption = f"runs scheduled from {begin:%H:%M} to {end:%H:%M} in {console.zone}"
-    with card("Tonight's batch", caption, key="batch"):
+    with section("Tonight's batch", caption, key="batch"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             tag = st.text_input(
                 "Tag", key="batch_tag", bind="query-params", placeholder="team:data", width=180
@@ -296,7 +296,7 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
 def _risks(console: Console) -> None:
     response = console.client.list_risks(namespace=console.namespace or None, limit=200).first()
     risks = {_risk_id(risk): risk for risk in response["risks"]}
-    with card("Risks of the next runs", counted(response["total"], "risk"), key="risks"):
+    with section("Risks of the next runs", counted(response["total"], "risk"), key="risks"):
         if not risks:
             st.caption("No upcoming run is known to be riskier than usual.")
             return
@@ -359,7 +359,7 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
     """Show a job's predicted risk, with its reasons beside the model's calibration."""
     name = f"{plain(risk['job_name'])}: risk of {OUTCOMES[risk['outcome']]}"
     with st.container(horizontal=True, key="beside_risk"):
-        with card(name, f"{percent(risk['probability'])} for the next run", key="reasons"):
+        with section(name, f"{percent(risk['probability'])} for the next run", key="reasons"):
             for reason in risk["reasons"]:
                 icon = "trending_up" if reason["weight"] > 0 else "trending_down"
                 color = "red" if reason["weight"] > 0 else "green"
@@ -372,7 +372,7 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
         if risk["card"] is None or risk["card"]["verdict"] != "shown":
             return  # the risk comes from a streak of failures, not from a model
         numbers = console.client.models.read(risk["card"]["id"])["numbers"]
-        with card("Calibration", "on runs that were not used for training", key="calibration"):
+        with section("Calibration", "on runs that were not used for training", key="calibration"):
             draw_chart(calibration_chart(numbers), key="reliability")
             st.caption("Each dot is a group of runs. Those on the line were predicted accurately.")
 
@@ -387,7 +387,7 @@ def _job(console: Console, identity: str) -> None:
         if st.button("Open job", icon=":material/work:", key="forecast_job"):
             console.go("job", id=forecast["job_id"])
     zone, times = console.zone_of(forecast), console.times_of(forecast)
-    with card("Duration forecast", f"48 hours · {times}", key="durations"):
+    with section("Duration forecast", f"48 hours · {times}", key="durations"):
         if forecast["runs"] and forecast["duration_card"]:
             draw_chart(
                 forecast_chart("Duration forecast", "ms", forecast["runs"], zone), key="durations"
@@ -398,14 +398,14 @@ def _job(console: Console, identity: str) -> None:
         else:
             _no_forecast_notice(forecast["duration_card"])
     past_forecasts(partial(console.client.jobs.accuracy, identity), zone, "durations")
-    with card("Load forecast", f"busy seconds · {times}", key="job_load"):
+    with section("Load forecast", f"busy seconds · {times}", key="job_load"):
         _load_chart(forecast["load"], zone, "job_load")
     risks = console.client.jobs.risk(identity)["risks"]
     for risk in risks:
         if risk["probability"] is not None:
             _risk(console, risk)
             return
-    with card("Risks of the next run", key="job_risks"):
+    with section("Risks of the next run", key="job_risks"):
         for risk in risks:
             st.caption(plain(f"Risk of {OUTCOMES[risk['outcome']]}: no prediction, {risk['why']}."))
 
@@ -443,7 +443,7 @@ def _models(console: Console, models: list[types.ModelCard]) -> None:
         Column("Reason", itemgetter("why"), style="prose", is_minor=True),
     ]
     chosen = st.query_params.get(MODEL, "")
-    with card("Models", caption, key="models"):
+    with section("Models", caption, key="models"):
         table(
             console,
             models,
@@ -469,7 +469,7 @@ def _model(console: Console, identity: str) -> None:
         show_error(error)
         return
     name = f"{KINDS[model['kind']]} of {model['job_name'] or 'all jobs'}"
-    with card(f"Model card: {plain(name)}", f"`{model['id']}`", key="model_card"):
+    with section(f"Model card: {plain(name)}", f"`{model['id']}`", key="model_card"):
         st.markdown(plain(f"{model['why'][0].upper()}{model['why'][1:]}."))
         data = " to ".join(
             clock(at, console.zone) for at in (model["data_since"], model["data_until"])

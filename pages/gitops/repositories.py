@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.table import Column, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
 from engine.core.english import counted
@@ -95,7 +95,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             "Sync requested",
         )
 
-    with card(plain(name), "", key="repository"):
+    with section(plain(name), "", key="repository"):
         if status["fault"]:
             st.markdown(f":red[{plain(status['fault'])}]")
         if removing := status["removing"]:
@@ -123,7 +123,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
         if st.button("Sync now", icon=":material/sync:", key=subject_key("sync_now", name)):
             sync()
         edit_link(console, "repository", name)
-    with card("Plan", "What a branch would change if it were merged", key="repository_plan"):
+    with section("Plan", "What a branch would change if it were merged", key="repository_plan"):
         _plan(console, name)
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument
 from pages.jobs.editor import open_in_editor
@@ -40,7 +40,7 @@ def _is_job(document: Any) -> bool:
 
 def show_chronos_yaml(console: Console, text: str, documents: list[Any]) -> None:
     """Offer to open a single job in the editor, and show how to apply any such file."""
-    with card("This is Chronos YAML", "it needs no conversion", key="import_chronos"):
+    with section("This is Chronos YAML", "it needs no conversion", key="import_chronos"):
         is_one_job = (
             len(documents) == 1 and isinstance(documents[0], dict) and _is_job(documents[0])
         )

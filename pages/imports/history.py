@@ -16,7 +16,7 @@ from app.client.past_runs import Reading, own_words, to_document, zone_note, zon
 from app.client.sheets import Sheet, form_of
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.upload import encoding_choice, show_file_problems
 from app.formats.spelled import Order, Sign
 from engine.core.english import counted
@@ -106,7 +106,7 @@ def import_history(console: Console, file: UploadedFile, options_place: Any) -> 
     """Show the options in `options_place`, followed by the preview and the import buttons."""
     identity = str(file.file_id)
     try:
-        with options_place, card("Options", key="import_options"):
+        with options_place, section("Options", key="import_options"):
             reading, label, encoding = _options(console, file.name, identity)
         sheet = Sheet(file, form_of(file.name, file), encoding)
         plan, reading = plan_import(sheet, _mapping(sheet, identity), reading)
@@ -213,7 +213,7 @@ def _mapping(sheet: Sheet, identity: str) -> dict[str, str]:
     by_column = {column: target.partition(":")[0] for target, column in guessed.items()}
     first = next(sheet.lines(), None)
     mapping = {}
-    with card("Columns", "the field that each column is imported as", key="import_columns"):
+    with section("Columns", "the field that each column is imported as", key="import_columns"):
         layout_columns = st.columns(4)
         for number, column in enumerate(sheet.columns):
             chosen = layout_columns[number % len(layout_columns)].selectbox(
@@ -265,7 +265,7 @@ def _preview(console: Console, chosen: ImportSelection) -> None:
     if not table.empty and not table["problem"].any():
         del table["problem"]
     caption = f"the first rows as they will be imported · times in {console.zone}"
-    with card("Preview", caption, key="import_preview"):
+    with section("Preview", caption, key="import_preview"):
         st.dataframe(
             table,
             hide_index=True,
@@ -329,7 +329,7 @@ def _result(console: Console, chosen: ImportSelection) -> None:
     if account is None or (identity, label) != (chosen.identity, chosen.label):
         return
     title = "Dry run: nothing was written" if was_dry else "Imported"
-    with card(title, f"label {plain(label)} · {account.lines} rows", key="import_result"):
+    with section(title, f"label {plain(label)} · {account.lines} rows", key="import_result"):
         counts = st.columns(3)
         counts[0].metric("Would be imported" if was_dry else "Imported", account.imported)
         counts[1].metric("Already imported", account.duplicates)

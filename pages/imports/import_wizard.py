@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.upload import resolve_encoding
 from app.features.imports.calls import export_jobs
 from app.features.imports.detection import CRONTAB, HISTORY, detect_source
@@ -59,7 +59,7 @@ def render(console: Console) -> None:
         titles[HISTORY] = "Run history"
     source = _choose_source(titles)
     left, right = st.columns([3, 2])
-    with left, card("File", "the source is detected automatically", key="import_file"):
+    with left, section("File", "the source is detected automatically", key="import_file"):
         file, text = _input(systems.get(source), titles)
         encoding = resolve_encoding(file) if file and source != HISTORY else ""
     if source == HISTORY:
@@ -72,7 +72,7 @@ def render(console: Console) -> None:
         with right:
             show_chronos_yaml(console, content, documents)
         return
-    with right, card("Options", key="import_options"):
+    with right, section("Options", key="import_options"):
         options = job_options(console, systems[source])
     if upload.data.strip():
         review(console, JobImport(source, upload, encoding, options))

@@ -15,7 +15,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import manual_link, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 from pages.imports.job_options import NODE, JobOptions
 from pages.imports.missing_connections import (
@@ -83,7 +83,7 @@ def review(console: Console, job_import: JobImport) -> None:
     )
     counts = Counter(OUTCOMES[row["result"]][0] for row in rows)
     summary = " · ".join(f"{label}: {count}" for label, count in counts.items())
-    with card("Preview", summary, key="import_preview"):
+    with section("Preview", summary, key="import_preview"):
         starts = _actions(console, job_import.options, report, bool(is_confirmed))
         if is_click_current(starts, "import", _outcomes(report), changes) and (
             result := console.carry_out("import_jobs", partial(request_import, console, job_import))
@@ -205,7 +205,9 @@ def _show_changes(changes: Sequence[FieldChange]) -> None:
         [(*change[:-1], "Chronos" if change.is_conflict else "the file") for change in changes],
         columns=["job", "field", "in Chronos", "in the file", "taken from"],
     )
-    with card("Changes since the last import", summary if conflicts else "", key="import_changes"):
+    with section(
+        "Changes since the last import", summary if conflicts else "", key="import_changes"
+    ):
         st.dataframe(
             table,
             hide_index=True,
@@ -220,7 +222,7 @@ def _show_result(console: Console, job_import: JobImport, report: types.ImportRe
     text = f"{', '.join(counts) or 'Nothing was imported'}."
     if groups["imported"] and not job_import.options.enabled:
         text += " New jobs are disabled. Stop the originals, then enable the jobs here."
-    with card("Result", key="import_result"):
+    with section("Result", key="import_result"):
         st.success(text, icon=":material/check:")
         with st.container(horizontal=True):
             for job in [*groups["imported"], *groups["updated"]][:LISTED]:

@@ -13,7 +13,7 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -39,7 +39,7 @@ def canary_card(console: Console, job: types.Job) -> None:
     else:
         title, key = f"Version {new['version']} handles {canary['percent']} % of the runs", "canary"
         progress = _describe_progress(canary, zone)
-    with card(title, progress, key=key):
+    with section(title, progress, key=key):
         if trial:
             st.markdown(f"`{trial['old_schedule']}` → `{trial['new_schedule']}`")
         else:

@@ -9,7 +9,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 from pages.files import previews
 
@@ -26,7 +26,7 @@ def code_changes(console: Console, earlier: types.JobVersion, newest: types.JobV
     if digest_of(earlier) == digest_of(newest):
         return
     numbers = f"from version {earlier['version']} to {newest['version']}"
-    with card("Code changes", numbers, key="code_changes"):
+    with section("Code changes", numbers, key="code_changes"):
         try:
             changes = console.client.jobs.read_code_changes(
                 newest["job_id"], from_version=earlier["version"], to_version=newest["version"]

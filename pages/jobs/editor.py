@@ -19,7 +19,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.target import error_belongs_to
 from app.formats.yaml_fields import read_object
 from engine.core.english import counted
@@ -262,12 +262,12 @@ def _previews(
     if missing := missing_prerequisite(console, values):
         show_prerequisite(missing)
     if not values["schedule"] and (values["dependencies"] or {}).get("depends_on"):
-        with card("Schedule", key="preview"):
+        with section("Schedule", key="preview"):
             st.markdown(f"**Runs {plain(after_upstream(values))}**")
         show_save_plan(console, document, stored, can_run=not missing)
         return not missing
     if not values["schedule"] or is_in_words(values):
-        with card("Schedule", key="preview"):
+        with section("Schedule", key="preview"):
             st.caption("The next fire times appear here once the schedule is complete.")
         return not missing
     timing = {name: values[name] for name in TIMING}

@@ -12,7 +12,7 @@ from app.client.errors import ApiError
 from app.client.saving import create_or_replace
 from app.console.drafts import Draft
 from app.console.session import Console
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.resource_form import new_resource_button
 from pages.notifications.channel_form import channel_form
 
@@ -35,7 +35,7 @@ def alert_channels_card(
         rotas = console.client.rotas.list()
     except ApiError:  # older nodes do not support alert rules
         return None
-    with card("Alerts", "who is notified of failed or missed runs", key="job_alerts"):
+    with section("Alerts", "who is notified of failed or missed runs", key="job_alerts"):
         if not channels:
             st.caption("There are no notification channels yet, so no alerts are sent.")
             new_resource_button(console, "channel", "New channel", channel_form)

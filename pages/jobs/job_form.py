@@ -14,7 +14,7 @@ from app.api.merge import merged
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.target import target, text_field
 from app.formats.document import write_yaml
 from app.formats.yaml_editing import with_changes
@@ -120,10 +120,10 @@ def _fields(
     """Show the fields. Return their values, and a proposal that the user has just accepted."""
     with more:
         values = basic_fields(draft)
-    with card("What", plain(f"in the namespace {values['namespace']}"), key="target"):
+    with section("What", plain(f"in the namespace {values['namespace']}"), key="target"):
         values["name"] = text_field(st, draft, "Name", "name", placeholder="nightly-backup")
         values |= target(console, draft, values["namespace"])
-    with card("When", key="when"):
+    with section("When", key="when"):
         above_options = st.container(gap="xsmall")
         values |= chain_fields(draft)
         values |= timing_fields(console, draft)
@@ -179,12 +179,12 @@ def _take_secrets(edited: dict[str, Any], written: Mapping[str, Any]) -> dict[st
     """
     secrets = {}
     for part in ("auth", "headers"):
-        section, shown = _webhook_part(edited, part), _webhook_part(written, part)
-        for name, value in section.items():
+        fields, shown = _webhook_part(edited, part), _webhook_part(written, part)
+        for name, value in fields.items():
             is_secret = name in SECRETS if part == "auth" else is_sensitive(name)
             is_typed = value not in ("", HIDDEN, shown.get(name)) and not is_secret_reference(value)
             if is_secret and is_typed and "/" not in name:
-                secrets[f"webhook/{part}/{name}"], section[name] = value, HIDDEN
+                secrets[f"webhook/{part}/{name}"], fields[name] = value, HIDDEN
     return secrets
 
 

@@ -11,7 +11,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.console.session import Console
 from app.console.widgets.format import fire_times, manual_link, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 from pages.jobs.definition import editable_fields
 from pages.jobs.plans import show_plan
@@ -21,7 +21,7 @@ def show_schedule_preview(
     console: Console, timing: dict[str, Any], identity: str, *, can_run: bool
 ) -> None:
     """Show a schedule in words or its errors and, if the job can run, its next fire times."""
-    with card("Schedule", key="preview"):
+    with section("Schedule", key="preview"):
         fields = {name: text for name, text in timing.items() if text or name == "schedule"}
         try:
             preview = console.client.preview_schedule(**fields, job=identity or None)
@@ -59,7 +59,7 @@ def show_save_plan(
     except (ApiError, Unreachable):
         return
     if can_run or plan["differences"] or plan["warnings"] or not plan["allowed"]:
-        with card("Effect of saving", key="plan"):
+        with section("Effect of saving", key="plan"):
             show_plan(plan, can_run=can_run)
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.live import showing_errors
 from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import ALL_TIME, time_range_control
@@ -44,7 +44,7 @@ def runs_tab(console: Console, shown: ShownJob) -> None:
         run_statistics(console, job)
     elif view == "Troubleshoot":
         left, right = st.columns([3, 2])
-        with right, card("Why did it run or not?", key="job_why"):
+        with right, section("Why did it run or not?", key="job_why"):
             why(console, shown.job)
         with left:
             suggested_fixes(console, job)

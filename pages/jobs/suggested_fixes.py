@@ -11,7 +11,7 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, localize_timestamps, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
 from pages.jobs.plans import confirm_plan
@@ -33,7 +33,7 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
         return
     _failures(console, job, advice)
     for index, suggestion in enumerate(advice["suggestions"]):
-        with card(suggestion["title"], key=f"repair_{index}"):
+        with section(suggestion["title"], key=f"repair_{index}"):
             color = COLORS[suggestion["priority"]]
             share = (
                 f":{color}-badge[{suggestion['seen']} of {suggestion['of']}] "

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Channels",
     ":material/send:",
-    1,
-    "Alerts",
+    -19,
+    "Settings",
     needs="channel:read",
     keywords="alerts notifications email mail slack teams pagerduty webhook",
     kinds=("channel",),

@@ -24,7 +24,7 @@ from app.console.table import (
 )
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, plain, status_badge
-from app.console.widgets.layout import card, empty_state, header, list_and_details
+from app.console.widgets.layout import empty_state, header, list_and_details, section
 from app.console.widgets.live import showing_errors
 from app.console.widgets.resource_form import OPEN_PARAM, ResourceForm
 from pages.notifications.channel_form import channel_form
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Incidents",
     ":material/notifications:",
-    0,
-    "Alerts",
+    -20,
+    "Settings",
     needs="execution:read",
     keywords="alerts notifications acknowledge snooze resolve who was notified",
 )
@@ -85,7 +85,7 @@ def render(console: Console) -> None:
             hint = "An incident appears here when a run fails, is missed or is overdue."
             empty_state("No incidents", hint, key="incidents")
     if form:
-        with st.container(width=760), card("Get notified when a job fails", key="first_channel"):
+        with st.container(width=760), section("Get notified when a job fails", key="first_channel"):
             st.caption(
                 "Add your first notification channel. It is notified without any alert rule."
             )
@@ -150,7 +150,7 @@ def _actions(console: Console) -> list[Action[types.Incident]]:
 
 
 def _incident(console: Console, incident: types.Incident) -> None:
-    with card(plain(incident["title"]), key="incident"):
+    with section(plain(incident["title"]), key="incident"):
         st.markdown(f"{status_badge(incident['state'])} {plain(incident['cause'])}")
         labels = dict.fromkeys(incident.get("blocked", []), " (blocked)")
         labels |= dict.fromkeys(incident.get("recovered", []), " (recovered)")

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "On-call",
     ":material/support_agent:",
-    3,
-    "Alerts",
+    -17,
+    "Settings",
     needs="rota:read",
     keywords="on call schedule rotation rota shift pager",
     kinds=("rota",),

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Rules",
     ":material/rule:",
-    2,
-    "Alerts",
+    -18,
+    "Settings",
     needs="rule:read",
     keywords="alert rules routing deadline escalation reminder quiet hours",
     kinds=("rule",),

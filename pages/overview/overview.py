@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.format import percent
-from app.console.widgets.layout import card, first_job, header
+from app.console.widgets.layout import first_job, header, section
 from app.console.widgets.live import live
 from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, open_in_sql, run_links
 from app.console.widgets.time_range import TimeRange, time_range_control
@@ -114,7 +114,7 @@ def _timeline(console: Console, board: types.Timeline, period: TimeRange) -> Non
     """Show the runs with one lane per job. A bar for many runs opens the Timeline page."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
     note = f"{lanes} of {total:,} lanes, those with failures first" if total > lanes else ""
-    with card("Timeline", note, key="timeline"):
+    with section("Timeline", note, key="timeline"):
         if not lanes:
             st.caption("Nothing ran in this time range.")
             return

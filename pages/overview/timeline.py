@@ -22,7 +22,7 @@ from app.console.table import (
 )
 from app.console.widgets import descriptions
 from app.console.widgets.format import clock, format_time_range
-from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.layout import empty_state, header, section, unreachable
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, STARTED, RunFilter, run_links
 from app.console.widgets.time_range import (
     RECENT_PRESETS,
@@ -123,7 +123,7 @@ def _board(console: Console, period: TimeRange, filters: dict[str, Any]) -> None
     lanes, total = len(board["lanes"]), board["lanes_total"]
     lanes_note = f"{lanes} of {total} lanes, those with failures first" if total > lanes else ""
     span = format_time_range(board["since"], board["until"], console.zone)
-    with card(
+    with section(
         span,
         " · ".join(filter(None, [lanes_note, _HINT])),
         key="timeline",

@@ -26,7 +26,7 @@ from app.console.table import (
     when,
 )
 from app.console.widgets.groups import group_choice, job_choice
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.live import live
 from app.console.widgets.moments import moment_field
 from app.console.widgets.pauses import (
@@ -110,7 +110,7 @@ def _end(console: Console, items: list[Item]) -> Result | None:
 
 
 def _form(console: Console) -> None:
-    with card("Pause jobs", key="pause_form"):
+    with section("Pause jobs", key="pause_form"):
         kind = st.selectbox("Scope", list(SCOPES), format_func=SCOPES.__getitem__, key="pause_kind")
         value = _scope_input(console, kind)
         start = moment_field("From", console.zone, key="pause_from")

@@ -12,7 +12,7 @@ from app.console.session import Console
 from app.console.table import Column
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.states import select_status
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
@@ -63,7 +63,9 @@ def render(console: Console) -> None:
             key="plugins",
         )
     if data["installed"]:
-        with card("Python extensions", "installed packages that extend this node", key="installed"):
+        with section(
+            "Python extensions", "installed packages that extend this node", key="installed"
+        ):
             st.dataframe(
                 pd.DataFrame(data["installed"]),
                 hide_index=True,
@@ -101,7 +103,7 @@ def _plugins(console: Console, plugins: list[types.PluginState]) -> None:
     ]
     plugin = select_status(console, "plugin", plugins, columns, STATES, labels=LABELS)
     size = f"{plugin['size'] / 1024:,.0f} KiB"
-    with card(plain(plugin["name"]), f"version {plugin['version']} · {size}", key="plugin"):
+    with section(plain(plugin["name"]), f"version {plugin['version']} · {size}", key="plugin"):
         _plugin_details(console, plugin)
 
 

@@ -15,7 +15,7 @@ from app.console.session import Console, show_failure
 from app.console.table import Column, Link, lines, table, text, when
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.formats.document import parse, write_yaml
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument
@@ -89,7 +89,7 @@ def _policy_count(policies: list[types.Policy]) -> str:
 
 
 def _table(policies: list[types.Policy]) -> None:
-    with card("Policies", _policy_count(policies), key="policies"):
+    with section("Policies", _policy_count(policies), key="policies"):
         table = pd.DataFrame(
             {
                 "policy": [policy["name"] or policy["id"] for policy in policies],
@@ -137,7 +137,7 @@ def _editor(
         load()
     st.session_state.setdefault(TEXT, NEW)
 
-    with card("Policy editor", key="policy_editor"):
+    with section("Policy editor", key="policy_editor"):
         chosen = st.selectbox(
             "Policy", list(choices), format_func=_label, key=CHOSEN, on_change=load
         )
@@ -284,7 +284,7 @@ def _exceptions(console: Console, policies: list[str]) -> None:
         show_failure(error)
         return
     exceptions = [item for item in exceptions if console.namespace in ("", item["namespace"])]
-    with card("Exceptions", "requested by one user, approved by another", key="exceptions"):
+    with section("Exceptions", "requested by one user, approved by another", key="exceptions"):
         if not exceptions:
             st.caption("No exceptions. Each policy applies to everything in its scope.")
         for exception in exceptions:

@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.table import Column, Link, table, text, when
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ def render(console: Console) -> None:
 
 
 def _table(namespaces: list[types.NamespaceUse]) -> None:
-    with card("Usage", counted(len(namespaces), "namespace"), key="namespaces_used"):
+    with section("Usage", counted(len(namespaces), "namespace"), key="namespaces_used"):
         table = pd.DataFrame(
             {
                 "name": [namespace["name"] for namespace in namespaces],
@@ -131,7 +131,7 @@ def _used(namespace: types.NamespaceUse, quota: str) -> str:
 
 
 def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse]) -> None:
-    with card("Set quotas", key="namespace_form"):
+    with section("Set quotas", key="namespace_form"):
         chosen = st.selectbox(
             "Namespace",
             list(namespaces),
@@ -209,7 +209,7 @@ def _quota_fields(stored: dict[str, int]) -> dict[str, int]:
 
 
 def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
-    with card(
+    with section(
         "Semaphores", "limits on how many runs use a shared resource at once", key="semaphores"
     ):
         if not semaphores:
@@ -262,7 +262,7 @@ def _semaphore_form(console: Console) -> None:
         (semaphore["namespace"], semaphore["name"]): semaphore["version"]
         for semaphore in console.client.semaphores.list()
     }
-    with card("Create or edit a semaphore", key="semaphore_form"):
+    with section("Create or edit a semaphore", key="semaphore_form"):
         with st.form("semaphore", border=False):
             row = st.columns(3)
             name = row[0].text_input("Name", placeholder="db-load")

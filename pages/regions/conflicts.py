@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.table import Column, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.states import select_status
 from engine.core.english import counted
 from engine.model.expressions.expression import as_text
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Conflicts",
     ":material/call_merge:",
-    4,
-    "Cluster",
+    -36,
+    "Settings",
     needs="admin:cluster",
     keywords="regions merge versions edited at once federation resolve",
     tab_once_used=("region",),
@@ -85,7 +85,7 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
     kind, namespace, name = conflict["thing"].split("/", 2)
     ref = f"{namespace}/{name}" if namespace else name
     edit = f"edit in {conflict['region']}"
-    with card(plain(f"{kind} {ref}"), "", key="conflict"):
+    with section(plain(f"{kind} {ref}"), "", key="conflict"):
         if conflict["edit"] is None or conflict["present"] is None:
             verb = "deleted" if conflict["edit"] is None else "kept"
             state = "does not exist" if conflict["present"] is None else "exists"

@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.table import Column, Link, PageRequest, Rows, lines, table, text
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.layout import empty_state, header, section, unreachable
 from app.console.widgets.resource_form import new_resource_button
 from engine.core.english import counted
 from pages.regions.world import world
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Regions",
     ":material/public:",
-    3,
-    "Cluster",
+    -37,
+    "Settings",
     keywords="map federation failover countries residency placement multi-region",
     kinds=("region", "placement"),
     tab_once_used=("region",),
@@ -102,7 +102,7 @@ def _how_to_join() -> None:
         "within seconds.",
         key="regions",
     )
-    with card("Join regions", "run this on each cluster, using your own names", key="join"):
+    with section("Join regions", "run this on each cluster, using your own names", key="join"):
         st.code(JOIN, language="bash")
 
 
@@ -197,7 +197,7 @@ def _table(console: Console, regions: Sequence[types.RegionStatus]) -> None:
 
 def _jobs(console: Console, regions: Sequence[str]) -> None:
     """Show the region in which each job that regions share runs, and why."""
-    with card("Job placement", "where each job runs, and why", key="placed"):
+    with section("Job placement", "where each job runs, and why", key="placed"):
         filters = _filters(regions) | {"namespace": console.namespace}
 
         def fetch(page: PageRequest) -> Rows[types.PlacedJob]:

@@ -11,7 +11,7 @@ import streamlit as st
 from analytics.charts.units import format_metric, milliseconds
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.model.runs.cause import LOG_METHODS
 from engine.model.runs.released_causes import cause_in_response
 from engine.model.runs.stack import frame_in
@@ -55,7 +55,7 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
     request = detail.get("request") if is_workflow else state["request"]
     is_command = isinstance(request, dict) and request.get("method") in LOG_METHODS
     caption = f"step {step['number']} · {plain(console.time_of(position['execution'], step['at']))}"
-    with card(plain(entry.get("name", step["kind"])), caption, key="replay_step"):
+    with section(plain(entry.get("name", step["kind"])), caption, key="replay_step"):
         _breakpoint_hits(position)
         if error := detail.get("error"):
             # The run's cause is at the top of the page. A workflow's steps have their own.
@@ -67,13 +67,13 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
         if session.run_id and (step_run := detail.get("execution_id")):
             console.link("Replay this step", "replay", id=step_run)
     if state["response"] and step["kind"] != "response" and not is_workflow:
-        with card("Output" if is_command else "Response", key="replay_response"):
+        with section("Output" if is_command else "Response", key="replay_response"):
             if is_command and session.run_id:
                 attempt = str(step["attempt"])
                 console.link("Open the whole log", "execution", id=session.run_id, attempt=attempt)
             _recorded_fields(state["response"], key="response")
     if isinstance(request, dict) and step["kind"] != "request":
-        with card("Command" if is_command else "Request", key="replay_request"):
+        with section("Command" if is_command else "Request", key="replay_request"):
             _recorded_fields(request, key="request")
 
 

@@ -23,7 +23,7 @@ from pages.replay.stepper import current_position, export_menu, stepper
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Runs")
+PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Replay")
 
 SEARCHED_RUNS: Final = 50
 """How many recent runs are searched for one that has recorded steps."""

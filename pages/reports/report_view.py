@@ -16,7 +16,7 @@ from analytics.reports.wording import scope_text
 from app.console.session import Console
 from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, links_row, open_in_sql
 from app.console.widgets.time_range import TimeRange
 from app.console.widgets.view_chart import ChartSpec, show_chart
@@ -50,7 +50,7 @@ class ReportView:
             widths = [sections[index].layout.width for index in row]
             columns = st.columns([*filter(None, (*widths, GRID_COLUMNS - sum(widths)))])
             for column, index in zip(columns, row, strict=False):  # the last one may stay empty
-                key = f"card_report_section_{index}"
+                key = f"section_report_{index}"
                 with column.container(border=True, height="stretch", gap="xsmall", key=key):
                     self._section(sections[index], parts.get(index, []), f"report_chart_{index}")
 
@@ -66,7 +66,7 @@ class ReportView:
 
     def _summary(self) -> None:
         report = self._report
-        with card(plain(report.title), plain(scope_text(report)), key="report"):
+        with section(plain(report.title), plain(scope_text(report)), key="report"):
             if report.summary:
                 st.markdown(plain(report.summary))
             columns = st.columns(len(report.figures)) if report.figures else []

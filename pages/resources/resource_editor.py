@@ -15,7 +15,7 @@ from app.console.together.text import text_editor
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.connection_check import show_connection_test
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, header
+from app.console.widgets.layout import confirm_button, header, section
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import main_fields, ref_of
 from app.console.widgets.schema_form import (
@@ -138,7 +138,7 @@ def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> Non
         if stored and stored.get("unwatched"):
             unwatched_folder_warning(stored)
     form, text = st.columns([3, 2])
-    with form, card("Fields", key="resource_form"):
+    with form, section("Fields", key="resource_form"):
         if not stored:
             _identity_fields(writing, kind)
         namespace = writing.read()[0].get("namespace") or "default"
@@ -154,7 +154,7 @@ def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> Non
     if save:
         _save(console, kind, writing, stored)
     if stored:
-        with card("Versions", key="resource_versions"):
+        with section("Versions", key="resource_versions"):
             _versions(console, kind, stored)
 
 
@@ -234,7 +234,7 @@ def _room(kind: types.ResourceKind, writing: Draft, stored: Json | None) -> str:
 
 
 def _text(writing: Draft, room: str) -> None:
-    with card("YAML", "kept in sync with the fields", key="resource_text"):
+    with section("YAML", "kept in sync with the fields", key="resource_text"):
         if room:
             text_editor(writing, room=room, label="YAML")
         else:
@@ -294,7 +294,7 @@ def _test(console: Console, kind: str, ref: str) -> None:
 
 
 def _references(console: Console, users: list[str]) -> None:
-    with card("Used by", "it cannot be deleted while these refer to it", key="resource_users"):
+    with section("Used by", "it cannot be deleted while these refer to it", key="resource_users"):
         for user in users[:50]:
             page = (PAGE, user) if user.count("/") > 1 else ("job", user)
             console.link(plain(user), page[0], id=page[1])

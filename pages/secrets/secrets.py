@@ -13,7 +13,7 @@ from app.console.session import Console
 from app.console.table import Column, Link, lines, table, text, when
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.resource_form import (
     ResourceForm,
     delete_button,
@@ -61,7 +61,7 @@ def render(console: Console) -> None:
             key="secrets",
         )
     if chosen := secrets.get(st.query_params.get("id", "")):
-        with card(plain(ref_of(chosen)), key="secret_form"):
+        with section(plain(ref_of(chosen)), key="secret_form"):
             if console.may("secret:update", chosen["namespace"]):
                 _edit_form(console, chosen)
             _usage(console, chosen)
@@ -91,7 +91,7 @@ def _rotate_key(console: Console) -> None:
 
 def _vaults(console: Console) -> None:
     """Show the external vaults, and whether the node can access each."""
-    with card("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
+    with section("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
         vaults = console.client.vaults.list()
         if vaults:
             with st.spinner("Checking the vaults"):
@@ -147,7 +147,9 @@ def _inline_secrets(console: Console) -> None:
     if not inline:
         return
     jobs = sorted({secret["job"] for secret in inline})
-    with card("Credentials in job definitions", counted(len(jobs), "job"), key="secrets_in_text"):
+    with section(
+        "Credentials in job definitions", counted(len(jobs), "job"), key="secrets_in_text"
+    ):
         st.caption(
             f"{counted(len(inline), 'secret')} of {', '.join(map(plain, jobs[:5]))}"
             + (" and others" if len(jobs) > 5 else "")
@@ -171,7 +173,7 @@ def _inline_secrets(console: Console) -> None:
 
 
 def _table(console: Console, secrets: list[types.Secret]) -> None:
-    with card("Stored secrets", counted(len(secrets), "secret"), key="secrets_kept"):
+    with section("Stored secrets", counted(len(secrets), "secret"), key="secrets_kept"):
         columns: list[Column[types.Secret]] = [
             Column(
                 "Name",

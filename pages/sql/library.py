@@ -11,7 +11,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from pages.sql.editor import TEXT
 
 if TYPE_CHECKING:
@@ -90,11 +90,11 @@ def saved_queries(console: Console, saved: Mapping[str, types.Query]) -> None:
         for query in matches
         if not query["built_in"] and console.namespace in ("", query["namespace"])
     ]
-    with card("Saved by users", key="own_queries"):
+    with section("Saved by users", key="own_queries"):
         if not own and not search:
             st.caption("No query has been saved yet. Write one in the editor and choose **Save**.")
         _rows(console, own, search)
-    with card("Built in", key="built_in_queries"):
+    with section("Built in", key="built_in_queries"):
         _rows(console, [query for query in matches if query["built_in"]], search)
 
 

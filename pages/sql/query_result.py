@@ -14,7 +14,7 @@ from analytics.reports.query import QueryResult
 from app.console.session import Console
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import clock
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from engine.core.english import counted
@@ -34,7 +34,7 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
     table = pd.DataFrame(result["rows"], columns=[column["name"] for column in columns])
     rows = counted(result["row_count"], "row")
     count = f"more than {rows}" if result["truncated"] else rows
-    with card("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
+    with section("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
         if notice := result.get("notice"):
             st.warning(notice, icon=":material/history:")
         chart, downloads = st.container(), st.container(horizontal=True)

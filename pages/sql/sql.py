@@ -13,7 +13,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.pin import pin_button
 from app.features.sql.calls import EXPLAIN_COLUMNS, translate_question
 from engine.core.ids import new_query_id
@@ -292,12 +292,12 @@ def _outcome(console: Console) -> None:
     elif error is not None:
         raise error
     elif request["answer"].get("plan"):
-        with card("Plan", key="plan"):
+        with section("Plan", key="plan"):
             st.code(request["answer"]["plan"]["text"], language=None)
             with st.expander("Plan as JSON"):
                 st.json(request["answer"]["plan"]["tree"])
     elif [column["name"] for column in request["answer"]["columns"]] == EXPLAIN_COLUMNS:
-        with card("Plan", key="plan"):
+        with section("Plan", key="plan"):
             st.code("".join(str(plan) for _, plan in request["answer"]["rows"]), language=None)
     else:
         query_result_card(console, request)
@@ -322,7 +322,7 @@ def _recall(text: str) -> None:
 def _recent() -> None:
     recent = st.session_state.get("sql_recent", [])
     if recent:
-        with card("Recent queries", key="recent"):
+        with section("Recent queries", key="recent"):
             for index, text in enumerate(recent):
                 label = shorten(text, 60, placeholder=" …")
                 st.button(

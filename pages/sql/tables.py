@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.core.english import counted
 
 MAIN_TABLES: Final = ("runs", "jobs", "named_runs", "metric_values", "anomalies", "costs", "work")
@@ -26,7 +26,7 @@ def describe_tables(console: Console, *, statistics: bool = False) -> list[dict[
 
 def table_browser(console: Console) -> None:
     """List the tables. An expanded table shows its size, its columns and sample values."""
-    with card("Tables", key="schema"):
+    with section("Tables", key="schema"):
         tables = describe_tables(console)
         order = [*MAIN_TABLES, *sorted(table["name"] for table in tables)]
         for index, table in sorted(enumerate(tables), key=lambda e: order.index(e[1]["name"])):

@@ -15,7 +15,7 @@ from app.console.session import Console, show_error
 from app.console.table import Column, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.moments import moment_field
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Subscriptions",
     ":material/outbound:",
-    2,
-    "Events",
+    62,
+    "Settings",
     needs="subscription:read",
     keywords="events webhooks publish subscribe mesh deliver replay kafka nats dead letters",
     kinds=("subscription",),
@@ -86,7 +86,7 @@ def render(console: Console) -> None:
 def _undelivered(console: Console, name: str) -> None:
     status = console.client.subscriptions.status(name, limit=SHOWN)
     lost = status["undelivered"]
-    with card(
+    with section(
         f"Undelivered events of {plain(name)}",
         "abandoned after a rejection or an expression error",
         key="undelivered",

@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.table import Column, Link, lines, table, text, when
 from app.console.widgets.connection_check import show_connection_test
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import (
     ResourceForm,
     delete_button,
@@ -146,7 +146,7 @@ def _editor(console: Console, connection: types.Connection) -> None:
     draft = yaml_draft_for(
         f"connection {ref}", write_yaml(as_written(connection)), connection["version"]
     )
-    with card(plain(ref), key="connection"):
+    with section(plain(ref), key="connection"):
         if users := connection["used_by"]:
             more = " and others" if len(users) > USERS_SHOWN else ""
             st.caption(plain(f"Used by {', '.join(users[:USERS_SHOWN])}{more}"))

@@ -11,7 +11,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import new_resource_button
 from engine.core.english import counted
 
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Endpoints",
     ":material/target:",
-    5,
-    "Insights",
+    15,
+    "Reports",
     needs="execution:read",
     keywords="targets circuit breaker block allow open close down slow host limits rate latency "
     "errors outage retry",
@@ -107,7 +107,7 @@ def _table(targets: list[types.TargetUse]) -> None:
 
 
 def _jobs(console: Console, target: types.TargetUse) -> None:
-    with card("Jobs that call it", counted(target["jobs_total"], "job"), key="target_jobs"):
+    with section("Jobs that call it", counted(target["jobs_total"], "job"), key="target_jobs"):
         if not target["jobs"]:
             st.caption("None of its jobs ran recently.")
         for name in target["jobs"]:
@@ -117,7 +117,7 @@ def _jobs(console: Console, target: types.TargetUse) -> None:
 
 
 def _switch(console: Console, target: str) -> None:
-    with card("Circuit breaker", key="target_switch"):
+    with section("Circuit breaker", key="target_switch"):
         st.caption(
             "Chronos blocks an endpoint that keeps failing, and allows calls again once it "
             "recovers. **Block** makes runs wait instead of calling it. **Allow** lets them call "

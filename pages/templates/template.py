@@ -15,7 +15,7 @@ from app.console.saving import format_detail
 from app.console.session import Console, viewer_zone
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, fire_times, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.features.templates.calls import (
     CHECK_TIMEOUT,
     UNCONFIRMED,
@@ -82,7 +82,7 @@ def _new_job(console: Console) -> None:
     form = Form(console, draft, {} if has_own_zone else {"timezone": viewer_zone()})
     with left:
         request = _job_identity(console, template, draft, form)
-        with card("Values", "∗ required", key="values"):
+        with section("Values", "∗ required", key="values"):
             form.show_fields(template["variables"])
         _versions_and_export(console, template, ref, namespace)
     request["values"] = form.values
@@ -116,7 +116,7 @@ def _edit_job(console: Console, job: types.Job) -> None:
     _introduction(template)
     left, right = st.columns(2)
     form = Form(console, draft, current["values"])
-    with left, card("Values", "∗ required", key="values"):
+    with left, section("Values", "∗ required", key="values"):
         # The merge also needs a lost value whose variable the chosen version has removed.
         removed = {
             need["name"]: need
@@ -170,7 +170,7 @@ def _plan_changes(
     console: Console, job: types.Job, request: types.UpgradeRequest, form: Form
 ) -> bool:
     """Show what would change, add the user's choices to `request`, and return if it is complete."""
-    with card("Changes", key="template_changes"):
+    with section("Changes", key="template_changes"):
         try:
             plan = console.client.jobs.upgrade(job["id"], {**request, "dry_run": True})
         except ApiError as error:
@@ -191,7 +191,7 @@ def _requirements(
     console: Console, template: types.TemplateDetail, request: types.TemplateRequest
 ) -> None:
     """List a template's requirements, and offer to test them with the form's values."""
-    with card("Requirements", key="requirements"):
+    with section("Requirements", key="requirements"):
         if requirements := template.get("requirements"):
             st.markdown("\n".join(f"- {plain(text)}" for text in requirements))
         if not template.get("check"):
@@ -232,7 +232,7 @@ def _job_identity(
     """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
     template_namespace = template["namespace"]
     default = console.default_namespace_for("job:create")
-    with card("Job", key="place"):
+    with section("Job", key="place"):
         row = st.columns([2, 1])
         with row[0]:
             name = st.text_input(
@@ -262,7 +262,7 @@ def _preview(
     console: Console, ref: str, request: types.TemplateRequest, form: Form, *, pressed: bool
 ) -> None:
     """Preview the job that the values produce, or show what is wrong with them."""
-    with card("Preview", key="template_preview"):
+    with section("Preview", key="template_preview"):
         try:
             preview = console.client.templates.preview(*split_ref(ref), request)
         except ApiError as error:

@@ -15,8 +15,8 @@ from pages.triggers.event_table import event_table
 PAGE = Page(
     "Event log",
     ":material/list:",
-    1,
-    "Events",
+    31,
+    "Jobs",
     needs="trigger:read",
     keywords="events received ignored history webhook deliveries",
 )

@@ -12,7 +12,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button
+from app.console.widgets.layout import confirm_button, section
 from app.console.widgets.resource_form import ref_of
 from engine.core.hosts import is_this_machine
 from engine.model.events.event import CLUSTER_EVENT_PREFIX
@@ -45,7 +45,7 @@ def webhook_instructions(console: Console, trigger: types.Trigger) -> None:
     sender, key = trigger["webhook"], _session_key(console, trigger)
     path = f"/hooks/{ref_of(trigger)}"
     event_type = example_type(trigger["event_types"])
-    with card("Webhook URL", plain(SENDER_TITLES.get(sender, sender)), key="trigger_webhook"):
+    with section("Webhook URL", plain(SENDER_TITLES.get(sender, sender)), key="trigger_webhook"):
         st.code(console.client.url + path, language=None, wrap_lines=True)
         if is_this_machine(console.client.url):
             st.caption("From another machine, use an address at which it can reach this node.")
@@ -128,7 +128,7 @@ def api_instructions(console: Console, trigger: types.Trigger) -> None:
         '-H "Content-Type: application/json"',
         "-d '{}'",
     ]
-    with card("Send an event", key="trigger_api"):
+    with section("Send an event", key="trigger_api"):
         st.code(" \\\n  ".join(lines), language=None)
         if console.may("event:create", namespace) and st.button(
             "Test", icon=":material/send:", help="Checks this event without running any job."

@@ -13,7 +13,7 @@ from app.console.session import Console, show_error
 from app.console.table import Column, Link, chosen_id, lines, table, text
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button, ref_of
 from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
 from engine.core.english import counted
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Triggers",
     ":material/bolt:",
-    0,
-    "Events",
+    30,
+    "Jobs",
     needs="trigger:read",
     keywords="events webhook cloudevents start when something happens debounce batch kafka nats "
     "rabbitmq redis mqtt s3 topic queue",
@@ -164,7 +164,7 @@ def _start_condition(trigger: types.Trigger) -> str:
 
 def _events(console: Console, name: str) -> None:
     events = console.client.triggers.list_events(name, limit=100)["events"]
-    with card(f"Latest events of {plain(name)}", key="trigger_events"):
+    with section(f"Latest events of {plain(name)}", key="trigger_events"):
         if not events:
             st.caption("No matching event has arrived yet.")
             return

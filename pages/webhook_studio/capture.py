@@ -13,7 +13,7 @@ from app.client.errors import ApiError
 from app.console.session import Console, show_error
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.references import reference_choices
 from engine.model.events.signatures import SCHEMES
 
@@ -45,7 +45,7 @@ def show_capture(console: Console, request_bin: types.Bin, identity: str) -> Non
         show_error(error)
         return
     line = f"{capture['method']} {capture['path'] or '/'}"
-    with card(plain(line), clock(capture["at"], console.zone), key="capture"):
+    with section(plain(line), clock(capture["at"], console.zone), key="capture"):
         view = st.segmented_control(
             "View",
             TABS,

@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.table import Column, Link, lines, table, text, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header, section
 from engine.core.english import counted
 from pages.webhook_studio.capture import show_capture
 from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Request bins",
     ":material/webhook:",
-    3,
-    "Events",
+    63,
+    "Settings",
     needs="capture:read",
     keywords="studio bins capture inspect request signature forward replay hook webhooks",
     kinds=("bin",),
@@ -113,7 +113,7 @@ def _captures(console: Console, name: str) -> str:
     """Show a request bin's captured requests, and return the id of the latest."""
     response = console.client.bins.list_captures(name, limit=SHOWN)
     captures = response["captures"]
-    with card("Captured requests", counted(len(captures), "request"), key="webhooks_captures"):
+    with section("Captured requests", counted(len(captures), "request"), key="webhooks_captures"):
         if response["missing"]:
             st.caption(
                 f"{', '.join(response['missing'])} did not respond, so some requests may be "

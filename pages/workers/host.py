@@ -10,7 +10,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.table import Cell, Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, header
+from app.console.widgets.layout import header, section
 from app.console.widgets.time_range import time_range_control
 from app.console.widgets.view_chart import ChartSpec, view_chart
 from engine.model.run_view import RunView
@@ -39,7 +39,7 @@ def show_host(console: Console, host: str) -> None:
     ).first()
     if (ids := [job["id"] for job in listed["jobs"]]) and console.may("execution:read"):
         part = f" of the first {len(ids)} jobs" if len(ids) < listed["total"] else ""
-        with card("Load", f"finished runs{part}", key="host_load"):
+        with section("Load", f"finished runs{part}", key="host_load"):
             period = time_range_control(console, "24h")
             for column, measure in zip(st.columns(2), ("duration", "cpu"), strict=True):
                 with column:

@@ -11,7 +11,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.format import clock, manual_link, plain
-from app.console.widgets.layout import card, header, unreachable
+from app.console.widgets.layout import header, section, unreachable
 from app.console.widgets.resource_form import edit_link, new_resource_button
 from engine.core.english import counted
 from pages.workers.host import show_host, worker_table
@@ -19,8 +19,8 @@ from pages.workers.host import show_host, worker_table
 PAGE = Page(
     "Workers",
     ":material/dns:",
-    1,
-    "Cluster",
+    -39,
+    "Settings",
     needs="job:read",
     keywords="agents machines hosts labels commands autoscalers",
 )
@@ -34,7 +34,7 @@ def render(console: Console) -> None:
         new_resource_button(console, "scaler", "New autoscaler")
     _live(console)
     if autoscalers := list_autoscalers(console):
-        with card("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
+        with section("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
             name = select_autoscaler(console, autoscalers)
             with st.container(horizontal=True):
                 console.link("Show capacity plan", "capacity", scaler=name)
@@ -64,7 +64,7 @@ def _live(console: Console) -> None:
         with st.expander("Add a worker"):
             _instructions(console)
     else:
-        with card("No workers yet", key="no_workers"):
+        with section("No workers yet", key="no_workers"):
             _instructions(console)
 
 

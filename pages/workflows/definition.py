@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.formats.document import write_yaml
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import graph_of
@@ -30,7 +30,7 @@ def workflow_graph(console: Console, workflow: types.Workflow, selected: str) ->
     name = chosen or selected or first
     step = workflow["nodes"][name]
     with right:
-        with card(plain(step.get("name") or name), plain(step["type"]), key="workflow_step"):
+        with section(plain(step.get("name") or name), plain(step["type"]), key="workflow_step"):
             fields = {field: value for field, value in step.items() if field != "position"}
             st.code(write_yaml(fields), language="yaml", wrap_lines=True)
             edit_step_link(console, workflow, name)

@@ -16,7 +16,7 @@ from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import clock, localize_timestamps, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from engine.core.errors import InvalidDocument
 from engine.model.targets.workflow import CONFIGS
@@ -230,7 +230,9 @@ def _show_plan(plan: types.WorkflowPlan | None, zone: str) -> None:
     """Show when the next workflow run will finish, and how it could meet its deadline."""
     if not plan:
         return
-    with card("Estimated timing", "based on how long the steps usually take", key="workflow_plan"):
+    with section(
+        "Estimated timing", "based on how long the steps usually take", key="workflow_plan"
+    ):
         st.markdown(f"{clock(plan['begins'], zone)} to **{clock(plan['ends'], zone)}**")
         if critical := _critical_path(plan):
             st.caption(f"Critical path: {plain(' → '.join(critical))}")

@@ -11,7 +11,7 @@ from pydantic import TypeAdapter
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from app.console.widgets.options import unused_options
 from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.schema_form import Choices, schema_form
@@ -72,7 +72,7 @@ def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults)
     namespace = str(document.get("namespace") or "default")
     schema, schemes = _schema_for_type(console, kind)
     choices = reference_choices(console, namespace, has_scheme(schemes))
-    with card(plain(str(step.get("name") or name)), plain(kind), key="step_form"):
+    with section(plain(str(step.get("name") or name)), plain(kind), key="step_form"):
         if schema is None:
             st.caption("This node does not know this step type, so write it as text in the YAML.")
         elif schema["properties"]:

@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Workflows",
     ":material/account_tree:",
-    0,
-    "Workflows",
+    20,
+    "Jobs",
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000

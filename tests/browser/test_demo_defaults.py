@@ -62,7 +62,7 @@ class Visitor:
         idle(self.page)
 
     def card(self, key: str) -> Locator:
-        return self.page.locator(f".st-key-card_{key}")
+        return self.page.locator(f".st-key-section_{key}")
 
     def check(self, name: str) -> None:
         idle(self.page)
@@ -161,7 +161,7 @@ def check_other_insights(visitor: Visitor) -> None:
 
 def check_weekly_report(visitor: Visitor) -> None:
     visitor.open("Reports")
-    changes = visitor.main.locator("[class*=st-key-card_report_section]", has_text="What changed")
+    changes = visitor.main.locator("[class*=st-key-section_report_]", has_text="What changed")
     changes.scroll_into_view_if_needed()
     rows = changes.locator("tbody tr")  # the grid is a canvas, with a table for screen readers
     expect(rows.filter(has_text="orders-load")).to_contain_text("Failed once")

@@ -49,7 +49,7 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     expect(page.get_by_text("HTTP 503").first).to_be_visible()
 
     choose_in_menu(page, "Replay")
-    expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
+    expect(page.locator(".st-key-section_replay_step")).to_contain_text("503")
     idle(page)
     first_change = page.locator(".run-changes details").first
     first_change.get_by_text("Show").click()
@@ -133,7 +133,7 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
     idle(page)
     page.locator(".st-key-run_steps").get_by_role("button", name="load").click()
-    expect(page.locator(".st-key-card_output")).to_contain_text("HTTP 200")
+    expect(page.locator(".st-key-section_output")).to_contain_text("HTTP 200")
     assert not accessibility_violations(page)
 
 

@@ -59,13 +59,13 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
         node.request("POST", f"/api/v1/jobs/{job['id']}/trigger", params={"wait": "30s"})
         wait_for(lambda: box.mails, what="the mail")
         assert box.mails[0][1]["Subject"] == "backup failed"
-        expect(page.locator(".st-key-card_incident")).to_contain_text(
+        expect(page.locator(".st-key-section_incident")).to_contain_text(
             "HTTP 507"
         )  # without a reload
         idle(page)
-        page.locator(".st-key-card_incident").get_by_role("button", name="Acknowledge").click()
+        page.locator(".st-key-section_incident").get_by_role("button", name="Acknowledge").click()
         page.get_by_role("button", name="Acknowledge 1 incident").click()
-        expect(page.locator(".st-key-card_incident")).to_contain_text("Handled by")
+        expect(page.locator(".st-key-section_incident")).to_contain_text("Handled by")
         assert not accessibility_violations(page)
 
         page.set_viewport_size({"width": 390, "height": 800})

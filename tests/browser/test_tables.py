@@ -78,7 +78,7 @@ def test_rows_are_sorted_selected_and_opened_by_keyboard(
 def test_an_incident_stays_in_place_until_another_is_chosen(
     node: Node, console: str, tab: Page
 ) -> None:
-    page, card = tab, tab.locator(".st-key-card_incident")
+    page, card = tab, tab.locator(".st-key-section_incident")
     node.request("POST", "/api/v1/channels", json={"name": "ops", "address": f"{node.url}/echo"})
     node.request("POST", "/api/v1/rules", json={"name": "apart", "incident_per_job": True})
     fail(node, "shown")

@@ -165,7 +165,7 @@ def test_find_out_why_a_run_failed_and_run_it_again(user: User, node: Node) -> N
     with user.task(clicks=5) as page:
         user.click("link", "ERROR: disk full")
         page.wait_for_url(f"**/execution?id={failed}")
-        expect(page.locator(".st-key-card_output")).to_contain_text("ERROR: disk full")
+        expect(page.locator(".st-key-section_output")).to_contain_text("ERROR: disk full")
         expect(page.get_by_text("ERROR: disk full", exact=True).first).to_be_in_viewport()
         user.click("button", "Run again")
         user.click("button", re.compile("^Run$"))
@@ -184,7 +184,7 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
         user.type("Name", "three-steps")
         for name, url in urls.items():
             user.click("button", "Add step" if name == "http" else "Add next step")
-            expect(page.locator(".st-key-card_step_form strong").first).to_have_text(name)
+            expect(page.locator(".st-key-section_step_form strong").first).to_have_text(name)
             user.type("URL ∗", url)
             expect(page.get_by_label("YAML")).to_contain_text(url)
         user.click("button", "Save")
@@ -214,7 +214,7 @@ def test_start_a_job_from_a_webhook(user: User, node: Node) -> None:
         user.click("combobox", "Job to start")
         user.click("option", re.compile("deploy"))
         user.click("button", "Create")
-        shown = page.locator(".st-key-card_trigger_webhook code")
+        shown = page.locator(".st-key-section_trigger_webhook code")
         expect(shown).to_have_count(3)
     url, secret, _ = shown.all_inner_texts()
     httpx.post(url, json={}, headers={"Authorization": f"Bearer {secret}"}).raise_for_status()
@@ -292,10 +292,10 @@ def test_replay_a_run(user: User, ended: dict[str, str]) -> None:
     with user.task(clicks=2) as page:
         user.click("link", "Runs")
         user.click("link", "Replay")
-        expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
+        expect(page.locator(".st-key-section_replay_step")).to_contain_text("503")
         idle(page)
         page.keyboard.press("Home")
-        expect(page.locator(".st-key-card_replay_step")).to_contain_text("Schedule")
+        expect(page.locator(".st-key-section_replay_step")).to_contain_text("Schedule")
 
 
 def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node: Node) -> None:
@@ -358,7 +358,7 @@ def test_find_out_why_some_runs_are_slow(user: User) -> None:
         explore(user, "Distribution", Jobs="margin-report")
         expect(page.get_by_role("main")).to_contain_text(re.compile(r"distribution\s+\d\d runs"))
         drag_over_chart(page, (0.33, 0.5), (0.999, 0.5))
-        differences = page.locator(".st-key-card_differences")
+        differences = page.locator(".st-key-section_differences")
         expect(differences).to_contain_text("search-reindex is running at the same time")
         page.reload()
         expect(differences).to_contain_text("search-reindex is running at the same time")
@@ -396,7 +396,7 @@ def test_accept_a_schedule_recommendation(user: User, node: Node) -> None:
     with user.task(clicks=5) as page:
         user.click("link", "Insights")
         user.click("link", "Recommendations")
-        row = page.locator("[class*=st-key-card_recommendation_]", has_text="report-build")
+        row = page.locator("[class*=st-key-section_recommendation_]", has_text="report-build")
         user.click_on(row.get_by_role("button", name="Apply"))
         expect(page.get_by_text("Recommendation applied")).to_be_visible()
     assert get(node, "jobs/demo-data/report-build")["schedule"] != before

@@ -19,6 +19,7 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.raft.pysync.node import PeerStatus
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import pages_of
+from tests.kit.panels import panel_texts
 
 URL = "http://127.0.0.1:9/run"
 BAD_GATEWAY = Response("Bad Gateway", 502)
@@ -126,7 +127,7 @@ class PageNode:
 
 def texts(app: AppTest) -> str:
     blocks = [*app.markdown, *app.caption, *app.error, *app.code]
-    return "\n".join(str(block.value) for block in blocks)
+    return "\n".join([*(str(block.value) for block in blocks), *panel_texts(app)])
 
 
 def unescaped_texts(app: AppTest) -> str:

@@ -10,7 +10,7 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.guard.caller import ANONYMOUS
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
         thread = console.client.comments.list(about=about)["comments"]
     except ApiError:  # older nodes do not support comments
         return
-    with card("Comments", key="comments"):
+    with section("Comments", key="comments"):
         for comment in thread:
             _comment(console, about, comment)
         if console.may("discussion:create", namespace):

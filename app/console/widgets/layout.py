@@ -1,4 +1,4 @@
-"""Page headers, cards, and the views for empty and error states."""
+"""Page headers, sections, and the views for empty and error states."""
 
 from __future__ import annotations
 
@@ -51,17 +51,8 @@ def header(
 
 
 @contextmanager
-def card(title: str, caption: str = "", *, key: str) -> Iterator[None]:
-    """Show a bordered card with a bold title and a grey caption on one line."""
-    with st.container(border=True, key=f"card_{key}", gap="xsmall"):
-        grey = f" &nbsp; :gray[{caption}]" if caption else ""
-        st.markdown(f"**{title}**{grey}")
-        yield
-
-
-@contextmanager
 def section(title: str, caption: str = "", *, key: str) -> Iterator[None]:
-    """Show a bold title and a grey caption above some content, without a border."""
+    """Show a bold title and a grey caption above some content."""
     with st.container(key=f"section_{key}", gap="xsmall"):
         grey = f" &nbsp; :gray[{caption}]" if caption else ""
         st.markdown(f"**{title}**{grey}")

@@ -9,7 +9,7 @@ from typing import Any
 import streamlit as st
 
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card
+from app.console.widgets.layout import section
 from engine.model.credentials.redaction import HIDDEN
 
 
@@ -48,7 +48,7 @@ def earlier_version(
     )
     earlier = by_number[chosen]
     authorship = f"{clock(earlier['created_at'], zone)} by {plain(earlier['created_by'])}"
-    with card(f"Version {chosen}", f"{authorship} {plain(earlier['comment'])}", key="version"):
+    with section(f"Version {chosen}", f"{authorship} {plain(earlier['comment'])}", key="version"):
         view = st.segmented_control(
             "View",
             ["Differences", "Side by side"],
