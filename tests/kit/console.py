@@ -114,8 +114,8 @@ def navigate(page: Page, url: str) -> None:
     if page.url == "about:blank":
         page.goto(url)
     else:
-        empty_page = page.locator(".st-key-head_Conflicts")
-        page.evaluate(GO_TO, urljoin(url, "/conflicts"))
+        empty_page = page.locator(".st-key-empty_again")
+        page.evaluate(GO_TO, urljoin(url, "/again"))
         empty_page.wait_for()
         page.wait_for_selector(RAN)
         page.evaluate(GO_TO, url)
