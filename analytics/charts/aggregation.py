@@ -95,13 +95,24 @@ class Aggregator:
         is_bad = measure.is_tally and "is_failure" in measure.sql
         self._color = STATUS_COLOR[FAILED] if is_bad else ACCENT
 
-    def series(self, start: datetime, end: datetime, *, mixes_jobs: bool = False) -> Chart:
-        """Draw the measure over time: totals as bars, and otherwise a line above the runs."""
+    def series(
+        self,
+        start: datetime,
+        end: datetime,
+        *,
+        mixes_jobs: bool = False,
+        step_s: int = 0,
+        scale: str = "",
+    ) -> Chart:
+        """Draw the measure over time: totals as bars, and otherwise a line above the runs.
+
+        Without `step_s` and `scale`, the interval and the axis follow from the runs.
+        """
         is_total, span_s = self._measure.statistic == "total", (end - start).total_seconds()
         has_dots = not (is_total or self._measure.is_tally)
         is_wide = 0 < LINEAR_RANGE_MAX * (self._geometric_mean or 0) < self._high
         is_durations = has_dots and self._measure.unit == "ms" and self._low >= 0
-        is_logarithmic = mixes_jobs and is_durations and is_wide
+        is_logarithmic = scale == "log" if scale else mixes_jobs and is_durations and is_wide
         fields: dict[str, Any] = {
             "axis": "time",
             "x_range": (start.isoformat(), end.isoformat()),
@@ -111,7 +122,7 @@ class Aggregator:
             "is_logarithmic": is_logarithmic,
             "marks_only": mixes_jobs,
         }
-        if has_dots and self._has_daily_runs(span_s):
+        if has_dots and not step_s and self._has_daily_runs(span_s):
             rows = self._values("time::VARCHAR AS time")
             rows = [(at.replace(" ", "T"), *rest) for at, *rest in rows]
             labels = sorted({row[0] for row in rows})
@@ -119,7 +130,7 @@ class Aggregator:
         runs_per_group = self.count // max(1, len(self.groups))
         least = 16 if has_dots else 100  # without dots, long intervals would hide a short outage
         wanted = runs_per_group if is_total else runs_per_group // 5
-        step_s = time_step(span_s, min(INTERVALS_MAX, max(least, wanted)))
+        step_s = step_s or time_step(span_s, min(INTERVALS_MAX, max(least, wanted)))
         step = timedelta(seconds=step_s)
         first = start - (start - _MONDAY) % step
         labels = [(first + index * step).isoformat() for index in range(-((first - end) // step))]
@@ -133,7 +144,7 @@ class Aggregator:
             tuple(ranges[label][i] if label in ranges else None for label in labels)
             for i in range(4)
         )
-        bands = (Band("middle 90 %", ACCENT, p05, p95), Band("middle 50 %", ACCENT, p25, p75))
+        bands = (Band("middle 90 %", GREY, p05, p95), Band("middle 50 %", GREY, p25, p75))
         return self._chart(
             "bars" if is_total else "line",
             labels,
@@ -210,6 +221,13 @@ class Aggregator:
             dots=self._dots("against", "against", ends[-1] - ends[0]),
             note=f"{fit} {self._note}".strip(),
         )
+
+    def overall(self) -> dict[bool, float | None]:
+        """Return the statistic of each period that has runs, by whether it is the previous one."""
+        self.sql = (
+            f"{self._with}SELECT is_previous, {self._statistic} AS value FROM points GROUP BY 1"
+        )
+        return {row[0]: row[1] for row in self._run(self.sql)}
 
     def comparison(self) -> str:
         """Return a sentence that compares the whole period with the previous one."""

@@ -18,7 +18,7 @@ STATUS_COLOR: Final = {
 """One color for each status. `status_color` in the console gives badges the same hues."""
 SUCCESS_OPACITY: Final = 0.55
 """Opacity of successful runs, reduced so that failures stand out."""
-BAND_OPACITY: Final = 0.16
+BAND_OPACITY: Final = 0.12
 """Opacity of a chart's outer band. The band inside it has twice as much."""
 GREY: Final = "#7C8794"
 GRID: Final = "#7C879422"

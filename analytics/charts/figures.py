@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from analytics.charts.clock import chart_clock_for, moment
 from analytics.charts.colors import ACCENT, FORECAST_FILL, GREY, STATUS_COLOR
 from analytics.charts.parts import (
+    DATE_AXIS,
     LEGEND,
     Figure,
     Json,
@@ -53,7 +54,7 @@ def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Fi
     frame = layout(120 + row_px * len(ends)) | {"barmode": "overlay", "bargap": 0.35}
     frame["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
     # Below many rows, the axis would be off the screen.
-    frame["xaxis"] |= {"type": "date", "side": "top", "title": {"text": clock.title}}
+    frame["xaxis"] |= DATE_AXIS | {"side": "top", "title": {"text": clock.title}}
     rows = {"categoryorder": "array", "categoryarray": [*map(_batch_row_name, ends)]}
     frame["yaxis"] |= {"autorange": "reversed", "type": "category", "dtick": 1, **rows}
     if by is not None:

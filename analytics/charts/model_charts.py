@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from analytics.charts.clock import chart_clock_for
-from analytics.charts.colors import ACCENT, ANNOTATION_COLOR, GREY, STATUS_COLOR
+from analytics.charts.colors import ACCENT, ANNOTATION_COLOR, GREY
 from analytics.charts.parts import Json
 from analytics.reports.document import Annotation, Band, Chart, Dots, Unit
 
@@ -31,7 +31,7 @@ def forecast_chart(title: str, unit: str, points: Sequence[Json], zone: str, **g
         series={name: column(field) for name, field in (grey | {"expected": "mean"}).items()},
         tones=(),
         colors=(*[GREY] * len(grey), ACCENT),
-        bands=(Band("90% interval", ACCENT, column("low"), column("high")),),
+        bands=(Band("90% interval", GREY, column("low"), column("high")),),
     )
 
 
@@ -91,7 +91,7 @@ def detector_chart(data: Json, title: str, zone: str) -> tuple[Chart, list[list[
         labels=tuple(clock.position(run["scheduled_time"]) for run in runs),
         series={"level": column("value")} if is_level else {"expected": column("expected")},
         tones=("calm",),
-        bands=(Band("expected range", STATUS_COLOR["success"], column("low"), column("high")),),
+        bands=(Band("expected range", GREY, column("low"), column("high")),),
         dots=(dots("usual", GREY, usual), dots("unusual", ANNOTATION_COLOR["anomaly"], unusual)),
         annotations=tuple(
             Annotation("edit", data["job_id"], f"version {version}", at, at)

@@ -30,6 +30,17 @@ LEGEND: Final = {
 DAY_MS: Final = 86_400_000
 MAX_DAYS_WITH_DAILY_TICKS: Final = 5
 """Time spans of up to this many days get one tick per day. Plotly picks ticks for longer spans."""
+DATE_AXIS: Final[Figure] = {
+    "type": "date",
+    "tickangle": 0,
+    "tickformatstops": [
+        {"dtickrange": [None, 59_999], "value": "%H:%M:%S\n%-d %b"},
+        {"dtickrange": [60_000, DAY_MS - 1], "value": "%H:%M\n%-d %b"},
+        {"dtickrange": [DAY_MS, 27 * DAY_MS], "value": "%-d %b"},
+        {"dtickrange": ["M1", None], "value": "%b %Y"},
+    ],
+}
+"""A time axis with ticks such as "4 Nov". Below a time, the day appears only where it changes."""
 
 
 def escape_for_plotly(text: str) -> str:
@@ -55,13 +66,13 @@ def category_figure(traces: list[Figure], *, height: int) -> Figure:
     """Build a figure with a categorical x-axis and one combined tooltip per category."""
     frame = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
     frame["xaxis"] |= {"type": "category", "showgrid": False, "showspikes": False}
-    frame["yaxis"]["rangemode"] = "tozero"
+    frame["yaxis"] |= {"rangemode": "tozero", "nticks": 6}
     return {"data": traces, "layout": frame}
 
 
 def day_axis(first: date, last: date) -> Figure:
     """Return axis settings for whole days. Over a few days, Plotly would otherwise mark hours."""
-    axis: Figure = {"type": "date", "hoverformat": "%a %-d %b %Y"}
+    axis = DATE_AXIS | {"hoverformat": "%a %-d %b %Y"}
     return axis | ({"dtick": DAY_MS} if (last - first).days < MAX_DAYS_WITH_DAILY_TICKS else {})
 
 

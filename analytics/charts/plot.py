@@ -11,8 +11,9 @@ from math import inf
 from textwrap import shorten, wrap
 from typing import Final
 
-from analytics.charts.colors import ANNOTATION_COLOR, BAND_OPACITY, GRID, STATUS_COLOR, translucent
+from analytics.charts.colors import ANNOTATION_COLOR, BAND_OPACITY, GREY, STATUS_COLOR, translucent
 from analytics.charts.parts import (
+    DATE_AXIS,
     Figure,
     band,
     category_figure,
@@ -29,7 +30,10 @@ EXPECTED_MARGIN: Final = 0.03
 """The share of the time axis by which an expected range extends beyond its anomaly."""
 CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
-FEW_NAMES, NAMES_MAX = 8, 25
+NAMES_MAX: Final = 40
+UPRIGHT_CHARACTERS_MAX: Final = 36
+"""The room for names below upright bars, in a chart as narrow as a report's tile."""
+ROW_HEIGHT: Final = 20
 _LOG_TICKS: Final = {
     1: "1 ms",
     10: "10 ms",
@@ -91,9 +95,6 @@ def plot(chart: Chart, height: int = 260) -> Figure:
         "shapes": [*_annotation_shapes(chart, y_size)],
     }
     frame["xaxis"] |= _x_axis(chart)
-    if "labelalias" in frame["xaxis"] and FEW_NAMES < len(chart.labels) <= NAMES_MAX:
-        frame["xaxis"] |= {"dtick": 1, "tickfont": {"size": 11}}
-        frame["height"] += 3 * max(len(_tick(label)) for label in chart.labels)  # they are slanted
     largest = _largest(chart)[1]
     frame["yaxis"] |= (
         _log_axis(y_size) if chart.is_logarithmic else _value_axis(largest, chart.unit)
@@ -105,7 +106,34 @@ def plot(chart: Chart, height: int = 260) -> Figure:
     if chart.annotations:  # they have a strip of their own
         frame["yaxis"]["domain"] = [0, 1 - 18 / height]
         frame["yaxis2"] = {"domain": [1 - 16 / height, 1], "visible": False, "fixedrange": True}
+    if is_horizontal(chart):
+        _turn_sideways(figure, len(chart.labels))
     return figure
+
+
+def is_horizontal(chart: Chart) -> bool:
+    """Return whether a chart has bars for names that would not fit beside each other."""
+    return (
+        chart.axis == "category"
+        and (chart.shape == "grouped_bars" or (chart.shape == "bars" and not chart.faint))
+        and not (chart.edges or chart.annotations or chart.bands or chart.dots)
+        and 1 < len(chart.labels) <= NAMES_MAX
+        and any(label[:1].isalpha() and len(label) > len("Mon") for label in chart.labels)
+        and len(chart.labels) * max(map(len, chart.labels)) > UPRIGHT_CHARACTERS_MAX
+    )
+
+
+def _turn_sideways(figure: Figure, rows: int) -> None:
+    """Exchange the axes of a bar chart, so that its names are listed from top to bottom."""
+    for trace in figure["data"]:
+        trace |= {"x": trace["y"], "y": trace["x"], "orientation": "h"}
+    frame = figure["layout"]
+    frame |= {
+        "xaxis": frame["yaxis"],
+        "yaxis": frame["xaxis"] | {"autorange": "reversed", "dtick": 1},
+        "selectdirection": "v",
+        "height": max(frame["height"], 60 + ROW_HEIGHT * rows),
+    }
 
 
 def scales(chart: Chart) -> tuple[float, float]:
@@ -144,16 +172,19 @@ def _x_axis(chart: Chart) -> Figure:
     if days := parse_day_labels(chart.labels):
         return axis | day_axis(min(days), max(days))
     if chart.axis == "time":
-        axis |= {"tickformat": chart.x_format} if chart.x_format else {}
-        return axis | {"type": "date"} | ({"range": chart.x_range} if chart.x_range else {})
+        axis |= {"type": "date", "tickformat": chart.x_format} if chart.x_format else DATE_AXIS
+        return axis | ({"range": chart.x_range} if chart.x_range else {})
     if chart.axis == "number":
         return axis | {"type": "linear"} | _value_axis(_largest(chart)[0], chart.x_unit)
     if chart.edges:
         return axis | {"nticks": 10}
-    return axis | {"labelalias": {escape_for_plotly(label): _tick(label) for label in chart.labels}}
+    return axis | {
+        "labelalias": {escape_for_plotly(label): name_tick(label) for label in chart.labels}
+    }
 
 
-def _tick(label: str) -> str:
+def name_tick(label: str) -> str:
+    """Return a name for an axis or a legend. A long one loses its middle."""
     is_long = len(label) > TICK_LENGTH_MAX
     return escape_for_plotly(f"{label[: TICK_LENGTH_MAX - 13]}…{label[-12:]}" if is_long else label)
 
@@ -171,7 +202,7 @@ def _series(chart: Chart, index: int) -> Figure:
     (name, values), color = [*chart.series.items()][index], chart.series_colors()[index]
     is_faint = name in chart.faint
     trace: Figure = {
-        "name": _tick(name),
+        "name": name_tick(name),
         "legendgroup": name,
         "marker": {"color": color},
         "customdata": [[SERIES, index, position] for position in range(len(values))],
@@ -198,7 +229,7 @@ def _series(chart: Chart, index: int) -> Figure:
         | {
             "type": "scatter",
             "mode": "markers" if chart.shape == "points" else "lines+markers",
-            "line": {"color": color, "width": 2, "dash": "dot" if is_faint else "solid"},
+            "line": {"color": color, "width": 1.6, "dash": "dot" if is_faint else "solid"},
             "connectgaps": bool(chart.colors),
             "cliponaxis": False,
         }
@@ -222,7 +253,7 @@ def _dots(chart: Chart, index: int) -> Figure:
     return {
         "type": "scatter",
         "mode": "markers",
-        "name": _tick(dots.name),
+        "name": name_tick(dots.name),
         "legendgroup": dots.name,
         "showlegend": dots.name not in chart.series,
         "cliponaxis": False,
@@ -290,7 +321,6 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
                 "line": {"color": translucent(color, 0.3), "width": 1},
             }
         if event.low is not None and event.high is not None:
-            green = STATUS_COLOR["success"]
             # The range of a single run would have no width.
             margin = EXPECTED_MARGIN * _time_span(chart)
             yield span | {
@@ -298,8 +328,8 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
                 "x1": str(datetime.fromisoformat(event.end) + margin),
                 "y0": event.low / y_size,
                 "y1": event.high / y_size,
-                "fillcolor": translucent(green, 0.2),
-                "line": {"color": green, "width": 1},
+                "fillcolor": translucent(GREY, 2 * BAND_OPACITY),
+                "line": {"width": 0},
                 "name": "expected",
                 "showlegend": not is_named,
             }
@@ -316,16 +346,17 @@ def _heatmap(chart: Chart, height: int) -> Figure:
     ]
     size, values = scales(chart)[1], [value or 0 for *_, value in cells]
     low, high = min(0, *values), max(values)
+    lowest = translucent(GREY if low == 0 else color, 0.16)  # zero is neutral
     scale = {
         "color": [value / size for *_, value in cells if value is not None],
-        "colorscale": [[0, translucent(color, 0.14)], [1, color]],
+        "colorscale": [[0, lowest], [1e-6, translucent(color, 0.2)], [1, color]],
         "cmin": low / size,
         "cmax": high / size if high > low else 1,
         "colorbar": {"thickness": 10, "outlinewidth": 0}
         | _value_axis(max(high, -low) or 1, chart.unit),
     }
     traces = []
-    for is_empty, marker in ((True, {"color": GRID}), (False, scale)):
+    for is_empty, marker in ((True, {"color": translucent(GREY, 0.04)}), (False, scale)):
         own = [cell for cell in cells if (cell[2] is None) is is_empty]
         traces.append(
             {
@@ -350,10 +381,10 @@ def _heatmap(chart: Chart, height: int) -> Figure:
     figure = category_figure(traces, height=max(height, 60 + 16 * len(names)))
     frame = figure["layout"]
     frame |= {"barmode": "overlay", "hovermode": "closest", "showlegend": False}
-    frame["xaxis"] |= {"categoryorder": "array", "categoryarray": chart.labels, "nticks": 12}
+    frame["xaxis"] |= {"categoryorder": "array", "categoryarray": chart.labels, "nticks": 8}
     frame["yaxis"] |= {
         "tickvals": [*range(len(names))],
-        "ticktext": [*map(_tick, names)],
+        "ticktext": [*map(name_tick, names)],
         "range": [len(names) - 0.5, -0.5],
         "showgrid": False,
     }

@@ -11,7 +11,7 @@ from typing import Any
 from analytics.charts.aggregation import HOURS, OTHERS
 from analytics.charts.colors import ACCENT, translucent
 from analytics.charts.parts import Figure, Json
-from analytics.charts.plot import scales
+from analytics.charts.plot import is_horizontal, scales
 from analytics.reports.document import Chart
 
 Selection = dict[str, Any]
@@ -45,6 +45,8 @@ def cell_selection(chart: Chart, rows: Sequence[int], columns: Sequence[int]) ->
 def box_selection(chart: Chart, box: Json) -> Selection:
     """Return the selection of a box, whose `x` and `y` are ranges in the figure's coordinates."""
     x, y = sorted(box["x"]), sorted(box["y"])
+    if is_horizontal(chart):
+        return cell_selection(chart, (), _covered(y, len(chart.labels)))
     if chart.axis == "category":
         rows = _covered(y, len(chart.series)) if chart.shape == "heatmap" else ()
         return cell_selection(chart, rows, _covered(x, len(chart.labels)))
@@ -75,6 +77,8 @@ def outline(chart: Chart, selection: Selection) -> Figure:
         y = span([*chart.series], selection.get("groups"))
     elif chart.edges and (ends := selection.get("value")):
         x = [bisect_right(chart.edges, ends[0]) - 1.5, bisect_right(chart.edges, ends[1]) - 0.5]
+    elif is_horizontal(chart):
+        y = span(chart.labels, selection.get("groups"))
     elif chart.axis == "category":
         x = span(chart.labels, selection.get("groups"))
     shape: Figure = {

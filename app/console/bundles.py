@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import cache
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
@@ -13,6 +14,13 @@ STATIC: Final = Path(__file__).parents[1] / "static"
 _LOADER: Final = Path(__file__).with_name("bundle_loader.js")
 
 
+@cache
+def bundle_url(bundle: str) -> str:
+    """Return the URL of a script in `app/static`. It changes whenever the script does."""
+    version = sha256((STATIC / f"{bundle}.js").read_bytes()).hexdigest()[:12]
+    return f"/app/static/{bundle}.js?{version}"
+
+
 def bundled_component(name: str, bundle: str, function: str) -> Callable[..., Any]:
     """Return a function that draws a component with its data and Streamlit's options.
 
@@ -21,11 +29,10 @@ def bundled_component(name: str, bundle: str, function: str) -> Callable[..., An
         bundle: the name of the script in `app/static`, without its extension.
         function: the script's function that renders the component.
     """
-    version = sha256((STATIC / f"{bundle}.js").read_bytes()).hexdigest()[:12]
     loader = _LOADER.read_text(encoding="utf-8").replace("FUNCTION", function)
     component = st.components.v2.component(name, html="", js=loader)
 
     def draw(data: Mapping[str, Any], **options: Any) -> Any:
-        return component(data={**data, "script": f"/app/static/{bundle}.js?{version}"}, **options)
+        return component(data={**data, "script": bundle_url(bundle)}, **options)
 
     return draw

@@ -8,10 +8,12 @@ from collections.abc import Callable, Mapping
 from pathlib import PurePosixPath
 from typing import Any, Final
 
+import orjson
 import plotly.graph_objects as go
 import streamlit as st
 
 from analytics.charts.parts import CONFIG
+from app.console.chart import TRACE_TYPES, plotly_figure
 from engine.files.media import bitmap_type
 
 TEXT_CHARS_MAX: Final = 100_000
@@ -116,4 +118,12 @@ def show_figure(document: Mapping[str, Any], *, alt: str, key: str) -> None:
     except Exception as error:  # Plotly raises errors of many types for odd documents
         raise UnreadableFileError("it is not a valid Plotly figure") from error
     height = min(int(figure.layout.height or HEIGHT_PX), 3 * HEIGHT_PX)
-    st.plotly_chart(figure, height=height, key=key, alt=alt, config=CONFIG)
+    traces = [*figure.data, *(trace for frame in figure.frames for trace in frame.data)]
+    if not TRACE_TYPES.issuperset(trace.type for trace in traces):
+        # Maps and 3D need Streamlit's copy of Plotly, which is three times as large.
+        st.plotly_chart(figure, height=height, key=key, alt=alt, config=CONFIG)
+        return
+    drawn = orjson.loads(figure.update_layout(height=height, width=None).to_json())
+    if "template" not in document["layout"]:  # the default one works only in Streamlit's chart
+        drawn["layout"].pop("template", None)
+    plotly_figure(drawn, key=key, alt=alt)

@@ -17,6 +17,7 @@ from app.config.load import load_config
 from app.node.status import describe
 from engine.model.runs.execution import AttemptOutcome
 from engine.raft.pysync.node import PeerStatus
+from tests.kit.charts import charts_of
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import pages_of
 from tests.kit.panels import panel_texts
@@ -24,10 +25,7 @@ from tests.kit.panels import panel_texts
 URL = "http://127.0.0.1:9/run"
 BAD_GATEWAY = Response("Bad Gateway", 502)
 """What a proxy returns for a node that does not respond."""
-_CHARTS_AND_TABLES = (
-    *("vega_lite_chart", "plotly_chart"),
-    *("dataframe", "arrow_table", "table"),
-)
+_CHARTS_AND_TABLES = ("plotly_chart", "dataframe", "arrow_table", "table")
 
 
 class PageNode:
@@ -160,3 +158,4 @@ def assert_rendered(app: AppTest) -> None:
     assert [error.value for error in (*app.exception, *app.error)] == []
     drawn = [element for kind in _CHARTS_AND_TABLES for element in app.get(kind)]
     assert [element for element in drawn if not element.proto.alt.strip()] == []
+    assert [chart.key for chart in charts_of(app) if not chart.alt.strip()] == []

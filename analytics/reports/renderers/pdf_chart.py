@@ -117,8 +117,10 @@ class _Plot:
         ticks = value_ticks(min(values), max(values), chart.unit)
 
         def shade(value: float) -> colors.Color:
+            if value == min(ticks) == 0:  # zero is neutral
+                return RULE
             share = (value - min(ticks)) / (max(ticks) - min(ticks))
-            return _color(chart.series_colors()[0], min(0.14 + 0.86 * share, 1))
+            return _color(chart.series_colors()[0], min(0.2 + 0.8 * share, 1))
 
         self._legend = {text: shade(tick) for tick, text in ticks.items()}
         for row, cells in enumerate(chart.series.values()):

@@ -1,4 +1,4 @@
-"""Installs the scripts that correct Streamlit's Back button, and its clicks in charts."""
+"""Installs the scripts that correct the Back button, dim outdated charts and preload Plotly."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import Final
 
 import streamlit as st
+
+from app.console.chart import plotly_url
 
 _VIEW: Final = Path(__file__).parent / "scripts_view"
 
@@ -18,4 +20,4 @@ _scripts = st.components.v2.component(
 
 def install_browser_scripts() -> None:
     """Install the scripts. They take effect once per tab; later calls do nothing."""
-    _scripts(key="scripts")
+    _scripts(data={"preload": [plotly_url()]}, key="scripts")

@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import Any
 
 import msgspec
-import streamlit as st
 
-from analytics.charts.parts import CONFIG, Figure, Json
+from analytics.charts.parts import Figure, Json
 from analytics.charts.plot import parse_day_labels, plot
 from analytics.reports.document import Chart
+from app.console.chart import plotly_figure
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.run_filter import RunFilter
@@ -18,7 +18,7 @@ from app.console.widgets.run_filter import RunFilter
 
 def explore(figure: Figure, *, key: str, alt: str) -> None:
     """Show an interactive Plotly figure."""
-    st.plotly_chart(figure, key=key, alt=alt, config=CONFIG)
+    plotly_figure(figure, key=key, alt=alt)
 
 
 def draw_chart(chart: Chart, *, key: str, height: int = 280) -> None:
@@ -28,11 +28,7 @@ def draw_chart(chart: Chart, *, key: str, height: int = 280) -> None:
 
 def clicked_point(figure: Figure, *, key: str, alt: str) -> dict[str, Any]:
     """Show a figure, and return the bar or point that the user clicked, or an empty dict."""
-    event = st.session_state.get(key)  # Streamlit drops the event of a figure that has changed
-    st.plotly_chart(
-        figure, key=key, alt=alt, config=CONFIG, on_select="rerun", selection_mode="points"
-    )
-    return dict(next(iter(event["selection"]["points"]), {})) if event else {}
+    return plotly_figure(figure, key=key, alt=alt, reports=["point"]).get("point", {})
 
 
 def explore_days(

@@ -11,7 +11,6 @@ import orjson
 import streamlit as st
 
 from analytics.charts.clock import chart_clock_for
-from analytics.charts.parts import CONFIG
 from analytics.charts.plot import ANNOTATIONS, DOTS, plot
 from analytics.charts.selecting import (
     Selection,
@@ -22,6 +21,7 @@ from analytics.charts.selecting import (
 )
 from analytics.reports.document import Annotation, Chart
 from app.client.timeouts import REPORT_TIMEOUT_S
+from app.console.chart import plotly_figure
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.format import plain
@@ -39,9 +39,6 @@ PREFIX: Final = "view_"
 SELECTED: Final = "selected"
 ZONE: Final = "view_zone"
 LEGEND_HEIGHT_MIN: Final = 240
-_EVENTS: Final = "_chart_events"
-_CONFIG: Final = CONFIG | {"modeBarButtons": [["toImage"]]}
-"""Plotly's own zoom is left out, because the URL would not have its range."""
 _ANNOTATION_PAGES: Final = {
     "anomaly": ("anomalies", "finding"),
     "incident": ("notifications", "incident"),
@@ -72,6 +69,7 @@ class ChartSpec(NamedTuple):
         """Return the URL parameters that open the view in Explore."""
         fields = self.view.model_dump(exclude_defaults=True)
         fields |= {"jobs": join_jobs(self.view.jobs), "previous": "true" * self.view.previous}
+        fields |= {"kind": self.view.kind, "top": str(self.view.top or "")}
         if self.view.namespace == console.namespace:
             fields["namespace"] = ""
         params = {PREFIX + name: value for name, value in fields.items() if value}
@@ -144,40 +142,30 @@ def show_chart(
     figure = plot(chart, height)
     figure["layout"]["showlegend"] &= height >= LEGEND_HEIGHT_MIN or bool(spec.view.by)
     is_area = chart.shape == "heatmap" or (bool(chart.dots) and not zooms)
-    figure["layout"] |= {"dragmode": "select", "selectdirection": "d" if is_area else "h"}
+    if is_area:
+        figure["layout"]["selectdirection"] = "d"
     if selection:
         figure["layout"]["shapes"] = [
             *figure["layout"].get("shapes", ()),
             outline(chart, selection),
         ]
-    # A new key clears the selection, which Streamlit would otherwise report on every run.
-    shown_key, key = f"_{key}_shown", f"{key}_{st.session_state.setdefault(_EVENTS, 0)}"
-    # Streamlit drops the event of a figure that has changed, so it is read before drawing.
-    event = st.session_state.get(key)
-    shown = st.session_state.get(shown_key, chart)
-    st.session_state[shown_key] = chart
-    st.plotly_chart(
-        figure,
-        key=key,
-        alt=descriptions.report_chart(drawn["chart"]),
-        config=_CONFIG,
-        on_select="rerun",
-        selection_mode=["points", "box"],
-    )
-    chosen = event["selection"] if event else {}
-    boxes, points = chosen.get("box"), chosen.get("points", [])
-    if not (boxes or points):
-        return None
-    st.session_state[_EVENTS] += 1
-    if boxes and zooms:
+    # An event refers to the chart that the user saw, which may differ from this one.
+    shown = st.session_state.get(f"_{key}_shown", chart)
+    st.session_state[f"_{key}_shown"] = chart
+    alt = descriptions.report_chart(drawn["chart"])
+    event = plotly_figure(figure, key=key, alt=alt, reports=["point", "box"])
+    box = event.get("box")
+    if box and zooms:
         zone = chart_clock_for((drawn["since"], drawn["until"]), spec.period.zone).display_zone
         start, end = sorted(
-            datetime.fromisoformat(x).replace(tzinfo=zone).astimezone(UTC) for x in boxes[0]["x"]
+            datetime.fromisoformat(x).replace(tzinfo=zone).astimezone(UTC) for x in box["x"]
         )
         return Gesture(spec._replace(period=TimeRange(start, end, zone=spec.period.zone)))
-    if boxes:
-        return Gesture(spec, box_selection(shown, boxes[0]))
-    return Gesture(spec, _clicked(console, spec, shown, *points[0]["customdata"]))
+    if box:
+        return Gesture(spec, box_selection(shown, box))
+    if clicked := event.get("point", {}).get("customdata"):
+        return Gesture(spec, _clicked(console, spec, shown, *clicked))
+    return None
 
 
 def _clicked(

@@ -1,86 +1,67 @@
-"""Tests that charts use the chosen time zone rather than the browser's."""
+"""Tests for the console's chart bundle, and for the forms that figures take."""
 
 from __future__ import annotations
 
-import json
-from typing import Any
+import re
 
 import pytest
+from plotly.offline import get_plotlyjs_version
 
-from pages.overview.gantt import gantt
+from analytics.charts.colors import GREY, STATUS_COLOR, translucent
+from analytics.charts.plot import plot
+from analytics.charts.selecting import box_selection, outline
+from analytics.reports.document import Chart
+from app.console.bundles import STATIC
+from pages.regions.world import world
+from tests.kit.cluster import ROOT
 
-SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
-"""Both are 01:30 in New York, before and after daylight saving time ends."""
-WORDS = ["2026-11-01 01:30:00 EDT", "2026-11-01 01:30:00 EST"]
-ZONE = "America/New_York"
-
-Spec = dict[str, Any]
-
-
-def board(zone: str) -> Spec:
-    counts = {"success": 1}
-    marks = [
-        {
-            "kind": "run",
-            "runs": 1,
-            "from": time,
-            "to": time,
-            "fire": time,
-            "status": "success",
-            "execution_id": "exe_a",
-            "job_id": "job_a",
-            "job_name": "a",
-            "lateness_ms": 0.0,
-            "counts": counts,
-        }
-        for time in (SUMMER, WINTER)
-    ]
-    lane = {"label": "a", "marks": marks, "cell_s": 0.0, "planned_more": False}
-    window = {"since": "2026-11-01T05:00:00Z", "until": "2026-11-01T08:00:00Z"}
-    return gantt({**window, "now": window["until"], "lanes": [lane]}, zone)
+JOBS = ("demo-data/export-orders", "demo-data/export-clicks", "demo-shop/price-feed")
 
 
-def flatten_spec(spec: object) -> list[Any]:
-    """Return every dictionary and scalar nested in a chart specification."""
-    if isinstance(spec, dict):
-        return [spec, *(node for value in spec.values() for node in flatten_spec(value))]
-    if isinstance(spec, list):
-        return [node for value in spec for node in flatten_spec(value)]
-    return [spec]
-
-
-def moments(spec: Spec, x_field: str, text_field: str) -> list[tuple[float, str]]:
-    """Return the position and tooltip text of each data row, from left to right."""
-    rows = (
-        node
-        for node in flatten_spec(spec)
-        if isinstance(node, dict) and {x_field, text_field} <= {*node}
+def chart(shape, labels, values, **fields):
+    series = {"failures": values}
+    return Chart(
+        title="", shape=shape, unit="count", labels=labels, series=series, tones=("bad",), **fields
     )
-    return sorted({(row[x_field], row[text_field]) for row in rows})
 
 
-@pytest.mark.parametrize("zone", ["UTC", ZONE])
-def test_no_chart_lets_the_browser_interpret_times(zone: str) -> None:
-    spec = board(zone)
-    nodes = flatten_spec(spec)
-    assert not {"temporal", "utc", SUMMER, WINTER} & {
-        node for node in nodes if isinstance(node, str)
-    }
+def test_the_bundle_has_the_version_that_python_writes_figures_for() -> None:
+    banner = (STATIC / "plotly.js").read_text(encoding="utf-8")[:100]
+    assert f"(cartesian - minified) v{get_plotlyjs_version()}\n" in banner
 
 
-def test_every_axis_shows_round_times_in_the_zone() -> None:
-    for zone, expected in (("UTC", "06:00"), (ZONE, "01:00")):
-        (expression,) = {
-            node["labelExpr"]
-            for node in flatten_spec(board(zone))
-            if isinstance(node, dict)
-            and "datum.value]" in node.get("labelExpr", "")
-            and "floor" not in node["labelExpr"]
-        }
-        assert expected in json.loads(expression.removesuffix("[datum.value]")).values()
+def test_only_the_preview_of_a_users_figure_loads_another_chart_library() -> None:
+    call = re.compile(r"\.(plotly|vega_lite|altair|line|bar|area|scatter)_chart\(|chart_data=")
+    sources = [*(ROOT / "pages").rglob("*.py"), *(ROOT / "app" / "console").rglob("*.py")]
+    assert [file.name for file in sources if call.search(file.read_text())] == ["previews.py"]
 
 
-def test_repeated_dst_hour_is_drawn_and_labelled_as_two_hours() -> None:
-    (first, summer), (second, winter) = moments(board(ZONE), "begin", "from")
-    assert second - first == 3_600_000
-    assert [summer, winter] == WORDS
+def test_bars_for_names_are_horizontal_and_can_be_selected() -> None:
+    by_job = chart("bars", JOBS, (3, 2, 1))
+    (bars,) = plot(by_job)["data"]
+    assert (bars["orientation"], bars["x"], bars["y"]) == ("h", [3, 2, 1], [*JOBS])
+    selection = box_selection(by_job, {"x": [0, 3], "y": [2.4, 0.7]})
+    assert selection == {"groups": [*JOBS[1:]]}
+    assert [outline(by_job, selection)[end] for end in ("y0", "y1")] == [0.5, 2.5]
+
+
+@pytest.mark.parametrize("label", ["{:02}:00", "2026-11-{:02}"])
+def test_bars_for_hours_and_days_stay_upright(label: str) -> None:
+    labels = tuple(map(label.format, range(1, 21)))
+    assert "orientation" not in plot(chart("bars", labels, (1,) * 20))["data"][0]
+
+
+def test_zero_is_neutral_in_a_heatmap() -> None:
+    _, cells = plot(chart("heatmap", ("00:00", "01:00"), (0, 5)))["data"]
+    (_, zero), *_, (_, highest) = cells["marker"]["colorscale"]
+    assert (zero, highest) == (translucent(GREY, 0.16), STATUS_COLOR["failed"])
+
+
+def test_the_map_joins_a_lost_region_to_the_one_that_runs_its_jobs() -> None:
+    us = {"region": "us", "state": "active", "latitude": 40, "longitude": -90, "jobs": 5}
+    eu = us | {"region": "eu", "state": "away", "latitude": None, "country": "DE", "jobs": 0}
+    _, _, drawing, *pins = world([us | {"elsewhere": {}}, eu | {"elsewhere": {"us": 2}}])
+    assert drawing[1]["aria-label"] == "Map: us is active, eu is away"
+    assert drawing[-1][1] == {"class": "move bad", "d": "M13.367 -52.5L-90 -40"}
+    assert pins[0][1]["style"] == "left:25.00%;top:31.03%"
+    assert world([eu | {"country": ""}]) is None

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
 
-import orjson
 import pytest
 from streamlit.testing.v1 import AppTest
 
 from analytics.charts.units import milliseconds
 from engine.core.clock import SystemClock, to_datetime
+from tests.kit.charts import charts_of, use_chart
 from tests.kit.fixtures.pages import links
 from tests.kit.page_node import PageNode, assert_rendered, texts
 from tests.kit.tables import table_of
@@ -64,12 +64,11 @@ def open_page(node: PageNode, name: str, **params: str) -> tuple[AppTest, list[A
 
 
 def traces(at: AppTest, chart: int) -> list[dict[str, Any]]:
-    return list(orjson.loads(at.get("plotly_chart")[chart].proto.spec)["data"])
+    return list(charts_of(at)[chart].traces)
 
 
 def click(at: AppTest, key: str, **point: Any) -> None:
-    at.session_state[key] = {"selection": {"points": [point]}}
-    at.run()
+    use_chart(at, key, point=point)
 
 
 def test_statistics(node: PageNode) -> None:
@@ -114,7 +113,7 @@ def test_explore_has_the_costs_of_the_costs_page(node: PageNode) -> None:
 def test_timeline(node: PageNode) -> None:
     at, ((row,),) = open_page(node, "overview.timeline", timeline_tag=TAG, timeline_q="Shop/")
     assert row["runs"] == RUNS_IN_RANGE
-    alt = at.get("vega_lite_chart")[0].proto.alt
+    alt = charts_of(at)[0].alt
     assert alt.startswith(f"{row['runs']} runs, {row['failed']} failed")
     assert links(at, "Show runs") == [{"executions_job": node.client.jobs.read(JOB)["id"], **RANGE}]
 

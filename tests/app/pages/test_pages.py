@@ -22,6 +22,7 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.models import RecordModels
 from tests.engine.history.events import make_finding
+from tests.kit.charts import charts_of
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import links
 from tests.kit.page_node import (
@@ -92,7 +93,7 @@ def test_job_charts_use_the_chosen_time_zone(
         app = node.pages.open(name, zone=clock, **params)
         assert_rendered(app)
         assert f"times in {zone}" in texts(app)
-        spec = app.get("plotly_chart")[0].proto.spec
+        spec = charts_of(app)[0].spec
         return datetime.fromisoformat(re.findall(r"\d{4}-\d\d-\d\d.\d\d:\d\d", spec)[0])
 
     # An hourly run can enter or leave the chart between the two pages.
@@ -102,8 +103,8 @@ def test_job_charts_use_the_chosen_time_zone(
 
 def test_query_of_the_load_forecast_returns_the_drawn_values(node: PageNode) -> None:
     app = node.pages.open("forecasts.forecasts", forecast_measure="runs")
-    (chart,) = (chart for chart in app.get("plotly_chart") if chart.proto.alt.startswith("Load"))
-    traces = msgspec.json.decode(chart.proto.spec)["data"]
+    (chart,) = (chart for chart in charts_of(app) if chart.alt.startswith("Load"))
+    traces = chart.traces
     (drawn,) = (trace["y"] for trace in traces if trace.get("name") == "expected")
     rows = node.client.sql.run({"sql": links(app, "Open in SQL")[0]["sql"]})["rows"]
     assert drawn[-24:] == pytest.approx([row[1] for row in rows[-24:]], abs=0.01)
@@ -111,7 +112,7 @@ def test_query_of_the_load_forecast_returns_the_drawn_values(node: PageNode) -> 
 
 def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", job=JOB, detector="lasting_change")
-    traces = msgspec.json.decode(app.get("plotly_chart")[0].proto.spec)["data"]
+    traces = charts_of(app)[0].traces
     points = [y for trace in traces if "usual" in trace.get("name", "") for y in trace["y"]]
     (level,) = (trace["y"] for trace in traces if trace.get("name") == "level")
     assert len(points) == len(level)
@@ -122,7 +123,7 @@ def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> No
     assert " automatic runs, " not in texts(node.pages.open("jobs.job", id=JOB))
     app = node.pages.open("jobs.job", id=JOB, job_tab="Runs", runs_view="Statistics")
     assert f"**{40 * 24}** automatic runs" in texts(app)
-    assert app.get("plotly_chart")[2].proto.alt.startswith("Duration (median) by weekday and hour")
+    assert charts_of(app)[2].alt.startswith("Duration (median) by weekday and hour")
 
 
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:
@@ -201,7 +202,7 @@ def test_past_forecasts_are_shown_with_their_coverage(
 
 def test_failures_at_one_hour_are_charted_by_hour(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", job=JOB, detector="failing_hour")
-    assert f"% ({facts.BAD_HOUR + 9:02}:00)" in app.get("plotly_chart")[0].proto.alt
+    assert f"% ({facts.BAD_HOUR + 9:02}:00)" in charts_of(app)[0].alt
 
 
 def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:
@@ -231,8 +232,8 @@ def test_advice_has_one_chart_and_is_undone_in_a_later_session(
     app = node.pages.open("advice.schedules", job=JOB)
     assert_rendered(app)
     assert "Undo" not in buttons(app)
-    (chart,) = app.get("plotly_chart")
-    assert f"T{facts.BAD_HOUR + 9}:30:00" in chart.proto.spec  # in the job's time zone
+    (chart,) = charts_of(app)
+    assert f"T{facts.BAD_HOUR + 9}:30:00" in chart.spec  # in the job's time zone
     node.client.jobs.apply_recommendations(JOB)
     node.wait_for_history()
     press(node.pages.open("advice.schedules", job=JOB), "Undo")

@@ -10,6 +10,7 @@ import orjson
 import pytest
 
 from app.console.navigation import find_pages
+from tests.kit.charts import charts_of
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
@@ -67,7 +68,7 @@ def test_the_detector_chart_reaches_back_to_an_old_anomaly(node: Node, console: 
     wait_for(lambda: len(outages()) >= 3, what="outages")
     oldest = min(outages(), key=lambda anomaly: anomaly["first_at"])
     app = console.open("anomalies.anomalies", finding=oldest["id"], detector="failure_spike")
-    times = orjson.loads(app.get("plotly_chart")[1].proto.spec)["data"][0]["x"]
+    times = charts_of(app)[1].traces[0]["x"]
     assert in_utc(times[0]) < in_utc(oldest["first_at"]) < in_utc(times[-1])
     hours = f"jobs/{oldest['job_id']}/anomalies?detector=lasting_change&until="
     assert get(node, hours + oldest["last_at"])["runs"][-1]["scheduled_time"] <= oldest["last_at"]
@@ -84,7 +85,7 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
         if anomaly["detector"] == "table_change":  # a lost column has no values to chart
             assert_rendered(app)
             continue
-        figure = orjson.loads(app.get("plotly_chart")[0].proto.spec)
+        figure = orjson.loads(charts_of(app)[0].spec)
         drawn = [
             trace for trace in figure["data"] if "customdata" in trace and "yaxis" not in trace
         ]

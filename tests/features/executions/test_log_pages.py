@@ -16,6 +16,7 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import AttemptReport, LogSummary
 from engine.state.messages.executions import RecordExecutions
 from pages.executions import log_search, run_output
+from tests.kit.charts import charts_of
 from tests.kit.page_node import PageNode, buttons, press, texts, unescaped_texts
 from tests.kit.tables import table_of
 
@@ -162,7 +163,7 @@ def test_successful_run_shows_its_warnings_and_numbers(node: PageNode) -> None:
 
 def test_job_page_charts_the_metrics_of_its_recent_runs(node: PageNode) -> None:
     job = command(node, "charted")
-    assert not node.pages.open("jobs.job", id=job["id"]).get("plotly_chart")
+    assert not charts_of(node.pages.open("jobs.job", id=job["id"]))
     logged_run(node, job, "done\n", metrics={"rows": 12.0})
     assert "**rows**\n### 12" in texts(node.pages.open("jobs.job", id=job["id"]))
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.kit.charts import use_chart
 from tests.kit.page_node import PageNode, assert_rendered, unescaped_texts
 from tests.kit.tables import table_of
 
@@ -35,8 +36,7 @@ def explore(node, **params):
 
 
 def select(app, **selection):
-    app.session_state["explore_chart_0"] = {"selection": {"points": [], **selection}}
-    assert_rendered(app.run())
+    assert_rendered(use_chart(app, **selection))
     return app
 
 
@@ -46,7 +46,7 @@ def in_url(app):
 
 def test_dragging_changes_the_period_in_the_charts_zone(node):
     box = {"x": ["2025-11-12", "2025-11-10 09:00:00.1234"], "y": [0, 1]}
-    app = select(explore(node, view_zone="Asia/Tokyo"), box=[box])
+    app = select(explore(node, view_zone="Asia/Tokyo"), box=box)
     assert (in_url(app)["since"][:19], in_url(app)["until"]) == (
         "2025-11-10T00:00:00",
         "2025-11-11T15:00:00Z",
@@ -57,7 +57,7 @@ def test_dragging_changes_the_period_in_the_charts_zone(node):
 def test_a_link_has_the_view_and_the_selection(node):
     app = explore(node, view_kind="distribution")
     app.multiselect[0].select("default/load").run()
-    shared = explore(node, **in_url(select(app, box=[{"x": [3, 99], "y": [0, 1]}])))
+    shared = explore(node, **in_url(select(app, box={"x": [3, 99], "y": [0, 1]})))
     assert shared.multiselect[0].value == ["default/load"]
     assert len(table_of(shared, "selected_runs").ids) == 5
     assert "weekday is Sunday" in shared.get("progress")[0].proto.text
@@ -69,7 +69,7 @@ def test_an_ordinary_week_does_not_stand_out(node):
 
 
 def test_a_dot_opens_its_run(node):
-    select(explore(node), points=[{"customdata": ["dots", 0, 1]}])
+    select(explore(node), point={"customdata": ["dots", 0, 1]})
     page, params = node.pages.went[-1]
     run = node.client.executions.read(params["id"])
     assert (page, run["completed_at"]) == ("execution", "2025-11-02T02:05:00Z")

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from pages.files import file_card, results
+from tests.kit.charts import charts_of
 from tests.kit.fixtures.pages import links, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
 from tests.kit.programs import require_program
@@ -75,8 +76,8 @@ def test_each_type_of_file_has_its_preview(project, pages):
     app = results_of(pages, leave_files(project, "types", files))
     kinds = [url.partition(";")[0] for url in images(app)]
     assert kinds == [f"data:image/{form}" for form in ("gif", "jpeg", "png", "webp")]
-    (figure,) = app.get("plotly_chart")
-    assert "Revenue by shop" in figure.proto.spec
+    (figure,) = charts_of(app)
+    assert "Revenue by shop" in figure.spec
     assert all(text in unescaped_texts(app) for text in ("# Notes", "plain text", '"layout": {}'))
     assert len(app.get("download_button")) == len(files)
 
@@ -117,7 +118,7 @@ def test_a_notebook_shows_its_outputs_and_its_error(project, pages):
     assert [code.value for code in app.code] == ["show()", "one\ntwo", "line 9"]
     for text in ("# Daily report", "A cell failed: KeyError: 'amount'", "This output is damaged"):
         assert text in unescaped_texts(app)
-    assert len(images(app)) == len(app.get("plotly_chart")) == 1
+    assert len(images(app)) == len(charts_of(app)) == 1
 
 
 def test_a_bad_file_affects_only_its_own_card(project, pages, monkeypatch):
@@ -245,8 +246,8 @@ def test_code_is_shown_compared_and_marked(project, pages, tmp_path, monkeypatch
     assert app.dataframe[0].value.to_numpy().tolist() == [["tiny", "1.0", "2.0"]]
     assert not app.button(key="job_rollback").disabled
 
-    charts = pages.open("jobs.job", id=job).get("plotly_chart")
-    marks = [json.loads(chart.proto.spec)["layout"]["annotations"] for chart in charts]
+    charts = charts_of(pages.open("jobs.job", id=job))
+    marks = [chart.layout["annotations"] for chart in charts]
     assert {mark["text"] for (mark,) in marks} == {f"code {second['code']['digest'][:4]}"}
 
     app = pages.open("executions.execution", id=first["id"], run_tab="Details")

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import orjson
 import pytest
 
 from app.features.sql.saved_queries import built_in_names
 from pages.sql.library import SAMPLES
 from pages.sql.sql import REQUEST
+from tests.kit.charts import charts_of
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import buttons, press, texts
@@ -59,7 +59,7 @@ def choose(at, values):
 
 
 def figures(at):
-    return [orjson.loads(chart.proto.spec)["data"] for chart in at.get("plotly_chart")]
+    return [chart.traces for chart in charts_of(at)]
 
 
 @pytest.mark.slow

@@ -67,4 +67,5 @@ export default function ({ data, parentElement, setTriggerValue }) {
   const drawn = JSON.stringify(data)
   if (drawn !== state.drawn) draw(root, data)
   state.drawn = drawn
+  parentElement.host.toggleAttribute("data-has-charts", Boolean(root.querySelector(".chart")))
 }

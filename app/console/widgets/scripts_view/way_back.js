@@ -9,8 +9,7 @@ function pageParams(search) {
   return params.toString()
 }
 
-export default function () {
-  if (history.pushState.inOneStep) return
+function skipIntermediateHistory() {
   const push = history.pushState.bind(history)
   let changed = 0 // the time of the last change to the parameters alone
   history.pushState = (state, title, url) => {
@@ -22,5 +21,4 @@ export default function () {
     else push(state, title, url)
     changed = leaves ? 0 : Date.now()
   }
-  history.pushState.inOneStep = true
 }
