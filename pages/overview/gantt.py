@@ -1,18 +1,18 @@
-"""Converts a response of `GET /api/v1/timeline` to a Vega-Lite Gantt chart."""
+"""Converts a response of `GET /api/v1/timeline` to a Plotly Gantt chart."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from analytics.charts.clock import format_in_zone, moment
+from analytics.charts.clock import ChartClock, chart_clock_for, moment
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, SUCCESS_OPACITY
+from analytics.charts.parts import DATE_AXIS, LEGEND, Figure, escape_for_plotly, layout
+from analytics.charts.plot import name_tick
 from analytics.charts.units import milliseconds
-from pages.overview.time_axis import Json, TimeAxis
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,6 +25,8 @@ INSET: Final = 0.2
 """Padding above and below a lane's bars, as a fraction of the lane's height."""
 WIDTH_MIN: Final = 1 / 320
 """Minimum width of a bar, as a fraction of the time window, so that it stays visible."""
+CELL_FILL: Final = 0.8
+"""The share of its cell that a bar fills, in a lane whose runs are merged."""
 SLICE_MIN: Final = 0.2
 """Minimum share of a merged bar's height for each outcome, so that one failure shows."""
 MARKER_GAP_MIN: Final = 1 / 90
@@ -32,7 +34,7 @@ MARKER_GAP_MIN: Final = 1 / 90
 
 Markers that are closer together are drawn as a dotted line.
 """
-AROUND_PX: Final = 78
+AROUND_PX: Final = 80
 """Height that the legend and the axis need."""
 LATE_MS: Final = 1_000
 _STATUSES_BY_SEVERITY: Final = (
@@ -42,81 +44,88 @@ _STATUSES_BY_SEVERITY: Final = (
     "skipped",
     "cancelled",
     "running",
+    "pending",
     "success",
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Frame(TimeAxis):
-    """The time window of a Gantt chart, with its time zone and the current time."""
+_MILLISECOND: Final = timedelta(milliseconds=1)
 
+
+@dataclass(frozen=True, slots=True)
+class Frame:
+    """The time window of a Gantt chart. An `x` is in milliseconds since its start."""
+
+    since: datetime
+    span_ms: float
     now: datetime
+    clock: ChartClock
+
+    def x(self, text: str | None) -> float:
+        """Return where a timestamp is. A missing one is the current time."""
+        return ((moment(text) or self.now) - self.since) / _MILLISECOND
+
+    def position(self, x: float) -> str:
+        """Return the value on Plotly's axis for an `x`."""
+        return self.clock.position((self.since + x * _MILLISECOND).isoformat())
+
+    def time_at(self, position: str) -> datetime:
+        """Return the time that a value on Plotly's axis stands for."""
+        local = datetime.fromisoformat(position).replace(tzinfo=self.clock.display_zone)
+        return local.astimezone(UTC)
+
+
+class _Bar(NamedTuple):
+    """The rectangle for one outcome of a mark. `top` and `height` are in lanes."""
+
+    status: str
+    begin: float
+    end: float
+    top: float
+    height: float
+    mark: types.Mark
+
+
+class _Line(NamedTuple):
+    begin: float
+    end: float
+    y: float
 
 
 def frame_of(board: types.Timeline, zone: str) -> Frame:
     """Return the time window of a timeline response."""
-    since, until, now = map(moment, (board["since"], board["until"], board["now"]))
-    assert since is not None
-    assert until is not None
-    assert now is not None
-    return Frame(since, until, zone, now)
+    since, until, now = map(datetime.fromisoformat, (board["since"], board["until"], board["now"]))
+    clock = chart_clock_for((board["since"], board["until"]), zone)
+    return Frame(since, (until - since) / _MILLISECOND, now, clock)
 
 
-def gantt(board: types.Timeline, zone: str) -> Json:
-    """Return a Gantt chart. A click sets `go` in `chosen`; a drag sets `begin` in `zoom`.
+def gantt(board: types.Timeline, zone: str) -> Figure:
+    """Return a Gantt chart, in which worse outcomes are drawn over better ones.
 
-    `go` is `run:<execution>`, `job:<id>` or, on a merged bar, `zoom:<from>:<to>` in milliseconds.
+    A point's `customdata` is `["run", ID]`, `["job", ID]` or `["zoom", from, to]`.
     """
     frame = frame_of(board, zone)
-    bars: list[Json] = []
-    leads: list[Json] = []
-    planned: list[Json] = []
-    dotted_lines: list[Json] = []
+    bars, late, dotted = list[_Bar](), list[_Line](), list[_Line]()
+    planned: list[tuple[int, types.Mark]] = []
     for row, lane in enumerate(board["lanes"]):
         drawn = [with_missed(mark) for mark in lane["marks"] if mark["kind"] != "planned"]
-        coming = [_planned(mark, row, frame) for mark in lane["marks"] if mark["kind"] == "planned"]
         for mark, level, levels in _levels(drawn, lane, frame):
             top, height = _bar_position(row, level, levels)
             bars += _bars(mark, lane, top, height, frame)
-            if lead := _lateness_line(mark, top + height / 2, frame):
-                leads.append(lead)
+            late += _lateness_lines(mark, top + height / 2, frame)
+        coming = [mark for mark in lane["marks"] if mark["kind"] == "planned"]
         rings = _non_overlapping_markers(coming, frame)
-        planned += rings
+        planned += ((row, mark) for mark in rings)
         if len(rings) < len(coming) or (coming and lane["planned_more"]):
-            end = frame.span_ms if lane["planned_more"] else coming[-1]["begin"]
-            dotted_lines.append({"begin": rings[-1]["begin"], "end": end, "y": row + 0.5})
-    now_x = frame.x(board["now"]) or 0.0
-    layers = [
-        _rules(leads, {"strokeWidth": 2}, colored=True),
-        _bar_layer(bars),
-        _rules(dotted_lines, {"strokeDash": [2, 4], "color": GREY, "opacity": 0.7}),
-        _planned_layer(planned),
+            end = frame.span_ms if lane["planned_more"] else frame.x(coming[-1]["fire"])
+            dotted.append(_Line(frame.x(rings[-1]["fire"]), end, row + 0.5))
+    traces = [
+        _line_trace("late start", late, frame, color=STATUS_COLOR["unknown"], width=1.5),
+        *(_bar_trace(status, bars, frame) for status in reversed(_STATUSES_BY_SEVERITY)),
+        _planned_trace(planned, frame),
+        _line_trace("more planned", dotted, frame, color=GREY, width=1, dash="dot"),
     ]
-    if 0 <= now_x <= frame.span_ms:
-        layers.append(_now_layer(now_x))
-    return {
-        "height": min(LANE_PX * len(board["lanes"]), LANES_PX_MAX) + AROUND_PX,
-        "encoding": {
-            "x": frame.channel("begin"),
-            "y": {
-                "field": "y",
-                "type": "quantitative",
-                "title": None,
-                "scale": {
-                    "domain": [0, len(board["lanes"])],
-                    "reverse": True,
-                    "nice": False,
-                    "zero": False,
-                },
-                "axis": _lane_axis(board["lanes"]),
-            },
-        },
-        "layer": layers,
-        "config": {"view": {"stroke": None}},
-    }
-
-
-# ---- marks --------------------------------------------------------------------------------------
+    return {"data": [trace for trace in traces if trace["x"]], "layout": _layout(board, frame)}
 
 
 def with_missed(mark: types.Mark) -> types.Mark:
@@ -132,11 +141,7 @@ def _extent(mark: types.Mark, frame: Frame) -> tuple[float, float]:
 
     A running one extends to now; a waiting one is a point.
     """
-    now = frame.x(frame.now.isoformat()) or 0.0
-    begin = frame.x(mark["from"])
-    end = frame.x(mark["to"])
-    begin = now if begin is None else begin
-    end = now if end is None else end
+    begin, end = frame.x(mark["from"]), frame.x(mark["to"])
     return max(0.0, begin), min(frame.span_ms, max(begin, end))
 
 
@@ -169,28 +174,21 @@ def _bar_position(row: int, level: int, levels: int) -> tuple[float, float]:
 
 def _bars(
     mark: types.Mark, lane: types.Lane, top: float, height: float, frame: Frame
-) -> Iterator[Json]:
+) -> Iterator[_Bar]:
     """Yield a Gantt bar's rectangle, or one per outcome if it merges several runs.
 
     The worst outcome is at the bottom.
     """
     begin, end = _extent(mark, frame)
-    if mark["runs"] > 1 and lane["cell_s"]:
-        end = min(end, begin + lane["cell_s"] * 1000)
+    if cell_ms := lane["cell_s"] * 1000:  # bars are even, whether a cell has one run or several
+        filled = begin + CELL_FILL * cell_ms
+        end = min(frame.span_ms, filled if mark["runs"] > 1 else max(end, filled))
     wide = max(end, begin + frame.span_ms * WIDTH_MIN)
     if end <= frame.span_ms < wide:  # widen the latest runs to the left, or they would be cut off
         begin, wide = frame.span_ms * (1 - WIDTH_MIN), frame.span_ms
-    tooltip = _tooltip_fields(mark, frame)
     bottom = top + height
     for status, share in _shares(mark):
-        yield {
-            "begin": begin,
-            "end": wide,
-            "y": bottom - share * height,
-            "y2": bottom,
-            "status": status,
-            **tooltip,
-        }
+        yield _Bar(status, begin, wide, bottom - share * height, share * height, mark)
         bottom -= share * height
 
 
@@ -206,170 +204,111 @@ def _shares(mark: types.Mark) -> list[tuple[str, float]]:
     ]
 
 
-def _tooltip_fields(mark: types.Mark, frame: Frame) -> Json:
-    """Return a bar's tooltip fields and the destination of a click on it."""
-    begin, end = moment(mark["from"]), moment(mark["to"]) or frame.now
-    took = (end - begin) / timedelta(milliseconds=1) if begin else None
-    if mark["runs"] > 1:
-        first, last = frame.x(mark["from"]) or 0.0, frame.x(mark["to"]) or 0.0
-        parts = [f"{count} {status}" for status, count in mark["counts"].items() if count]
-        summary, go = f"{mark['runs']} runs: {', '.join(parts)}", f"zoom:{first:.0f}:{last:.0f}"
-    else:
-        fires = mark["counts"].get(mark["status"], 0)
-        summary = f"{fires} fires {mark['status']}" if fires > 1 else mark["status"]
-        go = f"run:{mark['execution_id']}"
-    return {
-        "go": go,
-        "job": mark["job_name"],
-        "what": summary,
-        "from": format_in_zone(mark["from"], frame.zone),
-        "to": format_in_zone(mark["to"], frame.zone) if mark["to"] else "now",
-        "took": milliseconds(took),
-        "late": milliseconds(mark["lateness_ms"]),
-    }
+def _lateness_lines(mark: types.Mark, y: float, frame: Frame) -> Iterator[_Line]:
+    """Yield the line from a late run's fire time to its start, or to now if it is waiting."""
+    fire, begin = frame.x(mark["fire"]), frame.x(mark["from"])
+    if mark["fire"] and mark["runs"] == 1 and begin > 0 and begin - fire >= LATE_MS:
+        yield _Line(max(0.0, fire), begin, y)
 
 
-def _lateness_line(mark: types.Mark, y: float, frame: Frame) -> Json | None:
-    """Return the line from a run's fire time to its start, or to now if it is waiting."""
-    fire = frame.x(mark["fire"])
-    if fire is None or mark["runs"] > 1:
-        return None
-    begin = frame.x(mark["from"]) if mark["from"] else frame.x(frame.now.isoformat())
-    late = (begin or 0.0) - fire
-    if late <= 0 or begin is None or begin <= 0:
-        return None
-    color = STATUS_COLOR["unknown"] if late >= LATE_MS else GREY
-    return {
-        "begin": max(0.0, fire),
-        "end": begin,
-        "y": y,
-        "color": color,
-        **_tooltip_fields(mark, frame),
-    }
-
-
-def _planned(mark: types.Mark, row: int, frame: Frame) -> Json:
-    return {
-        "begin": frame.x(mark["fire"]),
-        "y": row + 0.5,
-        "go": f"job:{mark['job_id']}",
-        "job": mark["job_name"],
-        "what": "planned",
-        "from": format_in_zone(mark["fire"], frame.zone),
-    }
-
-
-def _non_overlapping_markers(coming: list[Json], frame: Frame) -> list[Json]:
+def _non_overlapping_markers(coming: list[types.Mark], frame: Frame) -> list[types.Mark]:
     """Return a Gantt row's planned-run markers, up to the point where they would overlap."""
     for index, (before, ring) in enumerate(pairwise(coming), 1):
-        if ring["begin"] - before["begin"] < frame.span_ms * MARKER_GAP_MIN:
+        if frame.x(ring["fire"]) - frame.x(before["fire"]) < frame.span_ms * MARKER_GAP_MIN:
             return coming[:index]
     return coming
 
 
-# ---- layers -------------------------------------------------------------------------------------
+def _tooltip(mark: types.Mark, frame: Frame) -> str:
+    if mark["runs"] > 1:
+        parts = [f"{count} {status}" for status, count in mark["counts"].items() if count]
+        summary = f"{mark['runs']} runs: {', '.join(parts)}"
+    else:
+        fires = mark["counts"].get(mark["status"], 0)
+        summary = f"{fires} fires {mark['status']}" if fires > 1 else mark["status"]
+    lines = [escape_for_plotly(mark["job_name"]), summary]
+    if mark["from"]:
+        took = milliseconds(frame.x(mark["to"]) - frame.x(mark["from"]))
+        lines.append(f"{frame.clock.label(mark['from'])}, for {took}")
+    if (mark["lateness_ms"] or 0) >= LATE_MS:
+        lines.append(f"{milliseconds(mark['lateness_ms'])} late")
+    return "<br>".join(lines)
 
-_TOOLTIP_TITLES: Final = (
-    *(("job", "Job"), ("what", "What"), ("from", "From"), ("to", "To"), ("took", "Took")),
-    ("late", "Late by"),
-)
+
+def _destination(mark: types.Mark, frame: Frame) -> list[str | None]:
+    if mark["runs"] == 1:
+        return ["run", mark["execution_id"]]
+    return ["zoom", *(frame.position(frame.x(at)) for at in (mark["from"], mark["to"]))]
 
 
-def _tooltip(*names: str) -> list[Json]:
-    fields = names or tuple(name for name, _ in _TOOLTIP_TITLES)
-    return [
-        {"field": name, "type": "nominal", "title": title}
-        for name, title in _TOOLTIP_TITLES
-        if name in fields
-    ]
-
-
-def _bar_layer(bars: list[Json]) -> Json:
-    names = [name for name in STATUS_COLOR if any(bar["status"] == name for bar in bars)]
-    scale = {"domain": names, "range": [STATUS_COLOR[name] for name in names]}
+def _bar_trace(status: str, bars: Sequence[_Bar], frame: Frame) -> Figure:
+    own, color = [bar for bar in bars if bar.status == status], STATUS_COLOR[status]
     return {
-        "data": {"values": bars},
-        "params": [
-            {"name": "chosen", "select": {"type": "point", "fields": ["go"]}},
-            {"name": "zoom", "select": {"type": "interval", "encodings": ["x"]}},
+        "type": "bar",
+        "orientation": "h",
+        "name": status,
+        "base": [frame.position(bar.begin) for bar in own],
+        "x": [bar.end - bar.begin for bar in own],
+        "y": [round(bar.top + bar.height / 2, 4) for bar in own],
+        "width": [round(bar.height, 4) for bar in own],
+        # The outline keeps a short run visible on a narrow screen.
+        "marker": {"color": color, "line": {"color": color, "width": 0.5}},
+        "opacity": SUCCESS_OPACITY if status == "success" else 1,
+        "customdata": [_destination(bar.mark, frame) for bar in own],
+        "hovertext": [_tooltip(bar.mark, frame) for bar in own],
+        "hoverinfo": "text",
+    }
+
+
+def _line_trace(name: str, lines: Sequence[_Line], frame: Frame, **style: object) -> Figure:
+    ends = ((frame.position(line.begin), frame.position(line.end), None) for line in lines)
+    return {
+        "type": "scatter",
+        "mode": "lines",
+        "name": name,
+        "x": [x for xs in ends for x in xs],
+        "y": [y for line in lines for y in (line.y, line.y, None)],
+        "line": style,
+        "hoverinfo": "skip",
+    }
+
+
+def _planned_trace(planned: Sequence[tuple[int, types.Mark]], frame: Frame) -> Figure:
+    return {
+        "type": "scatter",
+        "mode": "markers",
+        "name": "planned",
+        "x": [frame.position(frame.x(mark["fire"])) for _, mark in planned],
+        "y": [row + 0.5 for row, _ in planned],
+        "marker": {"symbol": "circle-open", "color": GREY, "size": 7},
+        "customdata": [["job", mark["job_id"]] for _, mark in planned],
+        "hovertext": [
+            f"{escape_for_plotly(mark['job_name'])}<br>{frame.clock.label(mark['fire'] or '')}"
+            for _, mark in planned
         ],
-        "mark": {"type": "rect", "clip": True, "cornerRadius": 2, "cursor": "pointer"},
-        "encoding": {
-            # The outline keeps a short run visible on a narrow screen.
-            "stroke": {"field": "status", "type": "nominal", "scale": scale, "legend": None},
-            "x2": {"field": "end"},
-            "y2": {"field": "y2"},
-            "color": {
-                "field": "status",
-                "type": "nominal",
-                "scale": scale,
-                "legend": {
-                    "orient": "top",
-                    "title": None,
-                    "labelColor": GREY,
-                    "symbolType": "square",
-                    "symbolOpacity": 1,
-                },
-            },
-            "opacity": {
-                "condition": {"test": "datum.status == 'success'", "value": SUCCESS_OPACITY},
-                "value": 1,
-            },
-            "tooltip": _tooltip(),
-        },
+        "hoverinfo": "text",
     }
 
 
-def _planned_layer(planned: list[Json]) -> Json:
-    return {
-        "data": {"values": planned},
-        "params": [{"name": "coming", "select": {"type": "point", "fields": ["go"]}}],
-        "mark": {
-            "type": "point",
-            "filled": False,
-            "size": 46,
-            "strokeWidth": 1.5,
-            "color": GREY,
-            "opacity": 1,
-            "cursor": "pointer",
-        },
-        "encoding": {"tooltip": _tooltip("job", "what", "from")},
+def _layout(board: types.Timeline, frame: Frame) -> Figure:
+    lanes, now_x = board["lanes"], frame.x(None)
+    result = layout(min(LANE_PX * len(lanes), LANES_PX_MAX) + AROUND_PX)
+    result |= {"barmode": "overlay", "hovermode": "closest", "showlegend": True}
+    result["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
+    result["xaxis"] |= DATE_AXIS | {
+        "side": "top",  # below many lanes, it would be off the screen
+        "range": [frame.position(0), frame.position(frame.span_ms)],
+        "title": {"text": frame.clock.title},
     }
-
-
-def _rules(rows: list[Json], style: Json, *, colored: bool = False) -> Json:
-    encoding: Json = {"x2": {"field": "end"}}
-    if colored:
-        encoding["color"] = {"field": "color", "type": "nominal", "scale": None}
-        encoding["tooltip"] = _tooltip("job", "what", "from", "late")
-    return {
-        "data": {"values": rows},
-        "mark": {"type": "rule", "clip": True, **style},
-        "encoding": encoding,
+    result["yaxis"] |= {
+        "range": [len(lanes), 0],
+        "tickvals": [row + 0.5 for row in range(len(lanes))],
+        "ticktext": [name_tick(lane["label"] or "none") for lane in lanes],
+        "showgrid": False,
     }
-
-
-def _now_layer(x: float) -> Json:
-    return {
-        "data": {"values": [{"begin": x}]},
-        "mark": {"type": "rule", "color": ACCENT, "strokeWidth": 1.5, "strokeDash": [4, 3]},
-        "encoding": {"y": None},
-    }
-
-
-# ---- axes ---------------------------------------------------------------------------------------
-
-
-def _lane_axis(lanes: list[types.Lane]) -> Json:
-    names = json.dumps([lane["label"] or "none" for lane in lanes])
-    return {
-        "values": [row + 0.5 for row in range(len(lanes))],
-        "labelExpr": f"{names}[floor(datum.value)]",
-        "labelLimit": 190,
-        "labelColor": GREY,
-        "labelPadding": 8,
-        "labelOverlap": False,
-        "ticks": False,
-        "domain": False,
-        "grid": False,
-    }
+    if 0 <= now_x <= frame.span_ms:
+        x, line = frame.position(now_x), {"color": ACCENT, "width": 1, "dash": "dot"}
+        result["shapes"] = [
+            {"type": "line", "line": line, "x0": x, "x1": x, "yref": "paper", "y0": 0, "y1": 1}
+        ]
+    return result

@@ -12,21 +12,18 @@ import streamlit as st
 from analytics.charts.units import milliseconds
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets import descriptions
 from app.console.widgets.format import percent
-from app.console.widgets.layout import first_job, header, section
+from app.console.widgets.layout import first_job, header
 from app.console.widgets.live import live
-from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, open_in_sql, run_links
+from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, open_in_sql
 from app.console.widgets.time_range import TimeRange, time_range_control
 from pages.overview.attention import needs_attention
 from pages.overview.demo_banner import demo_banner
-from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Overview", ":material/space_dashboard:", 0, "Overview")
-LANES_MAX: Final = 14
 PACE_S: Final = 5.0
 LONG_RANGE_PACE_S: Final = 15.0
 """Minimum interval between refreshes of a range over an hour, which is more expensive to query."""
@@ -62,10 +59,6 @@ def _content(console: Console, period: TimeRange) -> None:
     )
     needs_attention(console, data, console.client.cluster.status())
     _figures(console, data, RunFilter(period))
-    board = console.client.timeline(
-        since=period.since, until=period.end.isoformat(), lanes=LANES_MAX, namespace=namespace
-    )
-    _timeline(console, board, period)
 
 
 def _figures(console: Console, data: types.Overview, runs: RunFilter) -> None:
@@ -108,30 +101,3 @@ def _figures(console: Console, data: types.Overview, runs: RunFilter) -> None:
                     console.link(title, "executions", **behind.params)
         if notice := data.get("notice"):
             st.warning(notice, icon=":material/history:")
-
-
-def _timeline(console: Console, board: types.Timeline, period: TimeRange) -> None:
-    """Show the runs with one lane per job. A bar for many runs opens the Timeline page."""
-    lanes, total = len(board["lanes"]), board["lanes_total"]
-    note = f"{lanes} of {total:,} lanes, those with failures first" if total > lanes else ""
-    with section("Timeline", note, key="timeline"):
-        if not lanes:
-            st.caption("Nothing ran in this time range.")
-            return
-        event = st.vega_lite_chart(
-            gantt(board, console.zone),
-            key="overview_timeline",
-            width="stretch",
-            on_select="rerun",
-            alt=descriptions.board(board, period.label(console.zone)),
-        )
-        run_links(console, RunFilter(period))
-    stretch = (event["selection"].get("zoom") or {}).get("begin")
-    picked = event["selection"].get("chosen")
-    if stretch or picked:
-        kind, _, target = picked[0]["go"].partition(":") if picked else ("zoom", "", "")
-        if kind == "run":
-            console.go("execution", id=target)
-        frame = frame_of(board, console.zone)
-        ends = [frame.time_at(float(x)).isoformat() for x in stretch or target.split(":")]
-        console.go("timeline", since=ends[0], until=ends[-1])

@@ -10,6 +10,7 @@ import streamlit as st
 
 from analytics.charts.units import milliseconds
 from app.client.errors import Unreachable
+from app.console.chart import ChartEvent, plotly_figure
 from app.console.page import Page
 from app.console.session import Console
 from app.console.table import (
@@ -52,7 +53,7 @@ MOVES: Final = (
 )
 """Each button's label, icon and key, and how far it moves each end, as a share of the length."""
 
-_HINT: Final = "click a bar to open it, drag to zoom in · an orange line shows a late start"
+_HINT: Final = "click a bar to open it, drag to zoom in"
 
 
 def render(console: Console) -> None:
@@ -128,20 +129,14 @@ def _board(console: Console, period: TimeRange, filters: dict[str, Any]) -> None
         " · ".join(filter(None, [lanes_note, _HINT])),
         key="timeline",
     ):
-        event = st.vega_lite_chart(
+        event = plotly_figure(
             gantt(board, console.zone),
-            key="_".join(["timeline_chart", *period.params.values()]),
-            width="stretch",
-            on_select="rerun",
+            key="timeline_chart",
             alt=descriptions.board(board, span),
-        )
-        st.caption(
-            "A thin line connects the fire time to a late start, and a ring marks a "
-            "planned fire time. A bar with several colours represents many runs: click "
-            "it to zoom in."
+            reports=["point", "box"],
         )
         _links(console, period, board, filters)
-    _handle_selection(console, board, event["selection"])
+    _handle_event(console, board, event)
     _table(console, board)
 
 
@@ -185,23 +180,20 @@ def _navigation(since: datetime, until: datetime, *, follow: bool) -> None:
             st.caption("following the current time")
 
 
-def _handle_selection(console: Console, board: types.Timeline, selection: Any) -> None:
+def _handle_event(console: Console, board: types.Timeline, event: ChartEvent) -> None:
     """Open the run or job that was clicked, or zoom in on the range that was dragged."""
     frame = frame_of(board, console.zone)
-    if stretch := (selection.get("zoom") or {}).get("begin"):
-        _show_window(frame.time_at(stretch[0]), frame.time_at(stretch[-1]))
-    picked = selection.get("chosen") or selection.get("coming")
-    if not picked:
-        return
-    kind, _, target = picked[0]["go"].partition(":")
-    if kind == "run":
-        console.go("execution", id=target)
-    elif kind == "job":
-        console.go("job", id=target)
-    else:
-        begin, end = map(float, target.split(":"))
-        margin = max(1000.0, (end - begin) / 10)
-        _show_window(frame.time_at(begin - margin), frame.time_at(end + margin))
+    if box := event.get("box"):
+        _show_window(*sorted(map(frame.time_at, box["x"])))
+    match event.get("point", {}).get("customdata"):
+        case ["run", run_id]:
+            console.go("execution", id=run_id)
+        case ["job", job_id]:
+            console.go("job", id=job_id)
+        case ["zoom", first, last]:
+            begin, end = frame.time_at(first), frame.time_at(last)
+            margin = max(timedelta(seconds=1), (end - begin) / 10)
+            _show_window(begin - margin, end + margin)
 
 
 def _table(console: Console, board: types.Timeline) -> None:

@@ -10,7 +10,8 @@ import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.page import Page
+from app.console.page import Page, Tab
+from app.console.panel import panel
 from app.console.session import Console, show_error
 from app.console.table import Column, Link, PageRequest, Rows, lines, table, text
 from app.console.widgets.format import clock, plain
@@ -23,13 +24,12 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
+    "Regions", ":material/public:", 10, "Settings", tabs=("regions.regions", "regions.conflicts")
+)
+TAB = Tab(
     "Regions",
-    ":material/public:",
-    -37,
-    "Settings",
     keywords="map federation failover countries residency placement multi-region",
     kinds=("region", "placement"),
-    tab_once_used=("region",),
 )
 PACE: Final = "5s"
 PAGE_SIZE: Final = 50
@@ -77,10 +77,8 @@ def _live(console: Console) -> None:
         _how_to_join()
         return
     _notices(console, response)
-    spec = world([{**region, "state": _state(region)} for region in regions])
-    if spec:
-        summary = ", ".join(f"{region['region']} is {_state(region)}" for region in regions)
-        st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {summary}")
+    if drawing := world([{**region, "state": _state(region)} for region in regions]):
+        panel(drawing, key="regions_map")
     _table(console, regions)
     _jobs(console, [region["region"] for region in regions])
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
@@ -10,19 +10,18 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from analytics.charts.colors import GREY, GRID
+from app.console.panel import Element, element
 
-Spec = dict[str, Any]
 LAND: Final = Path(__file__).parents[2] / "data" / "map" / "land.yaml"
-HEIGHT: Final = 380
-REGION_STATE_COLORS: Final = {
-    "active": "#1FA971",
-    "returned": "#C77E05",
-    "away": "#E5484D",
-    "silent": "#E5484D",
-    "new": "#3B82F6",
+STATE_TONES: Final = {
+    "active": "good",
+    "returned": "warn",
+    "away": "bad",
+    "silent": "bad",
+    "new": "info",
 }
-"""The map colour for each region state."""
+_WEST, _NORTH, _WIDTH, _HEIGHT = -180, 85, 360, 145
+"""The part of the world that the map shows, in degrees."""
 
 
 class CityLocation(NamedTuple):
@@ -34,12 +33,11 @@ class CityLocation(NamedTuple):
 
 
 @cache
-def land() -> Spec:
-    """Return the outlines of all land masses as GeoJSON."""
+def land() -> str:
+    """Return the outlines of all land masses as an SVG path, in which y is the degrees south."""
     outlines = yaml.safe_load(LAND.read_text(encoding="utf-8")).values()
-    rings = [[[*map(int, pair.split())] for pair in outline.split(",")] for outline in outlines]
-    shape = {"type": "MultiPolygon", "coordinates": [[[*ring, ring[0]]] for ring in rings]}
-    return {"type": "Feature", "geometry": shape, "properties": {}}
+    rings = ([pair.split() for pair in outline.split(",")] for outline in outlines)
+    return "".join("M" + "L".join(f"{x} {-int(y)}" for x, y in ring) + "Z" for ring in rings)
 
 
 @cache
@@ -75,8 +73,8 @@ def region_coordinates(region: Mapping[str, Any]) -> tuple[float, float] | None:
     return next(((city.latitude, city.longitude) for city in cities), None)
 
 
-def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
-    """Return a Vega-Lite map of the regions, or None if none of them has a location.
+def world(regions: Sequence[Mapping[str, Any]]) -> Element | None:
+    """Return a map of the regions, or None if none of them has a location.
 
     A line connects each region to the other regions that run its jobs.
     """
@@ -85,75 +83,39 @@ def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
     }
     if not locations:
         return None
-    points = [
-        _point(locations[region["region"]])
-        | {
-            "region": region["region"],
-            "state": region["state"],
-            "jobs": region["jobs"],
-            "label": f"{region['region']} · {region['jobs']:,}",
-        }
-        for region in regions
-        if region["region"] in locations
-    ]
+    located = [region for region in regions if region["region"] in locations]
     moves = [
-        _point(locations[region["region"]])
-        | {"to_lat": locations[name][0], "to_lon": locations[name][1]}
-        | {"state": region["state"], "from": region["region"], "to": name, "jobs": jobs}
-        for region in regions
+        element(
+            f"path.move.{STATE_TONES[region['state']]}",
+            element("title", f"{name} runs {jobs:,} of the jobs of {region['region']}"),
+            d=f"M{_point(locations[region['region']])}L{_point(locations[name])}",
+        )
+        for region in located
         for name, jobs in region["elsewhere"].items()
-        if region["region"] in locations and name in locations
+        if name in locations
     ]
-    color = {
-        "field": "state",
-        "scale": {"domain": [*REGION_STATE_COLORS], "range": [*REGION_STATE_COLORS.values()]},
-        "legend": None,
-    }
-    return {
-        "height": HEIGHT,
-        "projection": {"type": "equalEarth"},
-        "layer": [
-            {"data": {"sphere": True}, "mark": {"type": "geoshape", "fill": GRID, "stroke": GRID}},
-            {
-                "data": {"graticule": {"step": [30, 30]}},
-                "mark": {"type": "geoshape", "stroke": GRID, "filled": False},
-            },
-            {
-                "data": {"values": [land()]},
-                "mark": {"type": "geoshape", "fill": GREY, "fillOpacity": 0.3},
-            },
-            _layer(
-                moves,
-                {"type": "rule", "strokeWidth": 2, "strokeDash": [6, 4]},
-                longitude2={"field": "to_lon"},
-                latitude2={"field": "to_lat"},
-                color=color,
-                tooltip=_fields("from", "to", "jobs"),
-            ),
-            _layer(
-                points,
-                {"type": "circle", "size": 220, "opacity": 1},
-                color=color,
-                tooltip=_fields("region", "state", "jobs"),
-            ),
-            _layer(
-                points,
-                {"type": "text", "dy": -16, "fontSize": 13, "fontWeight": 600, "color": GREY},
-                text={"field": "label"},
-            ),
-        ],
-        "config": {"view": {"stroke": None}},
-    }
+    drawing = element(
+        "svg",
+        element("path.land", d=land()),
+        *moves,
+        viewBox=f"{_WEST} {-_NORTH} {_WIDTH} {_HEIGHT}",
+        role="img",
+        aria_label="Map: " + ", ".join(f"{one['region']} is {one['state']}" for one in regions),
+    )
+    pins = (_pin(region, *locations[region["region"]]) for region in located)
+    return element("div.map", drawing, *pins)
 
 
-def _point(location: tuple[float, float]) -> dict[str, Any]:
-    return {"lat": location[0], "lon": location[1]}
+def _point(location: tuple[float, float]) -> str:
+    return f"{location[1]} {-location[0]}"
 
 
-def _layer(values: Iterable[Mapping[str, Any]], mark: Spec, **channels: Any) -> Spec:
-    position = {"longitude": {"field": "lon"}, "latitude": {"field": "lat"}}
-    return {"data": {"values": [*values]}, "mark": mark, "encoding": position | channels}
-
-
-def _fields(*names: str) -> list[Spec]:
-    return [{"field": name} for name in names]
+def _pin(region: Mapping[str, Any], latitude: float, longitude: float) -> Element:
+    left, top = (longitude - _WEST) / _WIDTH, min(1, max(0, (_NORTH - latitude) / _HEIGHT))
+    return element(
+        "span.pin",
+        element("b", f"{region['region']} · {region['jobs']:,}"),
+        element(f"span.dot.{STATE_TONES[region['state']]}"),
+        title=region["state"],
+        style=f"left:{left:.2%};top:{top:.2%}",
+    )

@@ -5,9 +5,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
+from analytics.charts.parts import LEGEND, Figure, escape_for_plotly, layout
+from analytics.charts.plot import name_tick
+from app.console.chart import plotly_figure
 from app.console.widgets.format import display_now
 from engine.core.english import counted
 from pages.workflows.states import COLORS, duration_of
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
 
 STEPS_SHOWN: Final = 100
 ROW_PX: Final = 32
-AXIS_PX: Final = 110
+AXIS_PX: Final = 90
 _UNITS: Final = (("Hours", 3_600), ("Minutes", 60), ("Seconds", 1))
 
 
@@ -50,40 +52,46 @@ def run_timeline(run: types.WorkflowRun) -> None:
     if not bars:
         st.caption("No step has started in this run.")
         return
-    table = pd.DataFrame(bars)
     if len(bars) > STEPS_SHOWN:
-        table = table.loc[(table["end"] - table["start"]).nlargest(STEPS_SHOWN).index].sort_index()
         st.caption(f"Showing the {STEPS_SHOWN} longest of {len(bars):,} steps.")
-    longest = table["end"].max()
-    unit, seconds = next((unit for unit in _UNITS if longest >= 2 * unit[1]), _UNITS[-1])
-    table[["start", "end"]] /= seconds
-    statuses = sorted({*table["status"]})
-    colors = [COLORS.get(status, COLORS["pending"]) for status in statuses]
-    chart = {
-        "encoding": {
-            "y": {"field": "step", "type": "nominal", "sort": None, "title": None},
-            "x": {"field": "start", "type": "quantitative", "title": f"{unit} since the start"},
-            "color": {
-                "field": "status",
-                "type": "nominal",
-                "scale": {"domain": statuses, "range": colors},
-                "legend": {"orient": "bottom", "title": None},
-            },
-            "tooltip": [{"field": field} for field in ("step", "status", "duration")],
-        },
-        "layer": [
+        longest = sorted(bars, key=lambda bar: bar["start"] - bar["end"])[:STEPS_SHOWN]
+        bars = sorted(longest, key=lambda bar: bar["start"])
+    alt = f"Start and end of {counted(len(bars), 'step')} of this run"
+    plotly_figure(_figure(bars), key="workflow_timeline", alt=alt)
+
+
+def _figure(bars: list[dict[str, Any]]) -> Figure:
+    latest = max(bar["end"] for bar in bars)
+    unit, seconds = next((unit for unit in _UNITS if latest >= 2 * unit[1]), _UNITS[-1])
+    traces = []
+    for status in sorted({bar["status"] for bar in bars}):
+        own = {row: bar for row, bar in enumerate(bars) if bar["status"] == status}
+        color = COLORS.get(status, COLORS["pending"])
+        traces.append(
             {
-                "mark": {"type": "bar", "cornerRadius": 3, "height": 16},
-                "encoding": {"x2": {"field": "end"}},
-            },
-            # A step that took almost no time would otherwise be invisible.
-            {"mark": {"type": "tick", "thickness": 3, "size": 16, "opacity": 1}},
-        ],
+                "type": "bar",
+                "orientation": "h",
+                "name": status,
+                "y": [*own],
+                "width": 0.45,
+                "base": [bar["start"] / seconds for bar in own.values()],
+                "x": [(bar["end"] - bar["start"]) / seconds for bar in own.values()],
+                # The outline keeps a step visible that took almost no time.
+                "marker": {"color": color, "line": {"color": color, "width": 2}},
+                "hovertext": [
+                    escape_for_plotly(f"{bar['step']}: {status}, {bar['duration']}")
+                    for bar in own.values()
+                ],
+                "hoverinfo": "text",
+            }
+        )
+    frame = layout(ROW_PX * len(bars) + AXIS_PX) | {"barmode": "overlay", "showlegend": True}
+    frame["legend"] = LEGEND | {"y": 0, "yanchor": "top"}
+    frame["xaxis"] |= {"side": "top", "title": {"text": f"{unit} since the start"}}
+    frame["yaxis"] |= {
+        "range": [len(bars) - 0.5, -0.5],
+        "tickvals": [*range(len(bars))],
+        "ticktext": [name_tick(bar["step"]) for bar in bars],
+        "showgrid": False,
     }
-    st.vega_lite_chart(
-        table,
-        chart,
-        height=ROW_PX * len(table) + AXIS_PX,
-        key="workflow_timeline",
-        alt=f"Start and end of {counted(len(table), 'step')} of this run",
-    )
+    return {"data": traces, "layout": frame}

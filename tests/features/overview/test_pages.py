@@ -10,6 +10,7 @@ from streamlit.testing.v1 import AppTest
 
 from app.console.widgets.format import format_time_range
 from engine.core.clock import SystemClock, to_datetime
+from tests.kit.charts import charts_of, use_chart
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
@@ -73,9 +74,7 @@ def column(at: AppTest, name: str) -> list[Any]:
 def pick(pages: Pages, selection: dict[str, Any]) -> AppTest:
     """Open the timeline at `WINDOW`, and make a selection in its chart."""
     at = pages.open("overview.timeline", **WINDOW)
-    key = f"timeline_chart_{DAY}T14:00:00Z_{DAY}T15:00:00Z"
-    at.session_state[key] = {"selection": selection}
-    return at.run(timeout=30)
+    return use_chart(at, **selection)
 
 
 def shows_window(at: AppTest, since: str, until: str) -> bool:
@@ -91,9 +90,9 @@ def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(module_page
         )
     at = module_pages.open("overview.timeline", timeline_window="24h")
     assert "following the current time" in texts(at)
-    (chart,) = at.get("vega_lite_chart")
-    assert "near/once" in chart.proto.spec
-    assert "far/once" not in chart.proto.spec
+    (chart,) = charts_of(at)
+    assert "near/once" in chart.spec
+    assert "far/once" not in chart.spec
 
 
 def test_url_parameters_set_the_window_and_filters(module_pages: Pages) -> None:
@@ -144,14 +143,17 @@ def test_buttons_pan_zoom_and_return_to_the_current_time(module_pages: Pages) ->
 
 @pytest.mark.parametrize(("kind", "page"), [("run", "execution"), ("job", "job")])
 def test_clicking_a_mark_opens_its_run_or_job(module_pages: Pages, kind: str, page: str) -> None:
-    pick(module_pages, {"chosen": [{"go": f"{kind}:some_id"}], "zoom": {}})
+    pick(module_pages, {"point": {"customdata": [kind, "some_id"]}})
     assert module_pages.went == [(page, {"id": "some_id"})]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "selection",
-    [{"zoom": {"begin": [600_000, 1_200_000]}}, {"chosen": [{"go": "zoom:650000:1150000"}]}],
+    [
+        {"box": {"x": [f"{DAY} 14:10", f"{DAY} 14:20"]}},
+        {"point": {"customdata": ["zoom", f"{DAY} 14:10:50", f"{DAY} 14:19:10"]}},
+    ],
 )
 def test_dragging_or_clicking_a_group_of_runs_zooms_in(
     module_pages: Pages, selection: dict[str, Any]
