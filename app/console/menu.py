@@ -7,12 +7,12 @@ from typing import Any, Final
 
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
-from app.console.navigation import MENU, ConsolePage, is_offered
+from app.console.navigation import MENU, ConsolePage, chosen_tab, is_offered
+from app.console.page import TAB_PARAM
 from app.console.session import Console
 
-_USED_KINDS: Final = "_used_kinds"
-"""Session state key for the last page shown, and the kinds that had resources when it opened."""
+SETTINGS: Final = "Settings"
+"""The entry that has too many pages for a row of tabs. They are listed beside the page."""
 
 
 class Menu:
@@ -33,7 +33,7 @@ class Menu:
         current: ConsolePage,
     ):
         self._console = console
-        self._offered = [entry for entry in pages if is_offered(entry.page, console)]
+        self._offered = [entry for entry in pages if is_offered(entry, console)]
         self._targets = targets
         self._current = current
 
@@ -48,38 +48,36 @@ class Menu:
                     )
 
     def show_tabs(self) -> None:
-        """Show the current entry's tabs, if it has several. Unused features go under "More"."""
-        tabs = self._tabs_of(self._current.page.section)
-        if len(tabs) < 2 or self._current.page.hidden:
+        """Show the other pages of the current entry, and the tabs of the current page."""
+        current = self._current
+        if current.page.hidden:
             return
-        unused = [tab for tab in tabs if tab is not self._current and not self._is_used(tab)]
+        pages = self._tabs_of(current.page.section)
+        if current.page.section == SETTINGS:
+            with st.container(gap=None, key="settings_menu"):
+                for entry in pages:
+                    self._link(entry, "setting_current" if entry is current else "")
+            tabs = [tab for tab in current.tabs if is_offered(tab, self._console)]
+            if len(tabs) > 1:
+                self._show_row(tabs, chosen_tab(current.tabs, self._console))
+        elif len(pages) > 1:
+            self._show_row(pages, current)
+
+    def _show_row(self, tabs: Sequence[ConsolePage], chosen: ConsolePage) -> None:
         with st.container(horizontal=True, gap=None, vertical_alignment="center", key="page_tabs"):
             for tab in tabs:
-                if tab is self._current:
-                    place = st.container(width="content", key="tab_current")
-                    place.page_link(self._targets[tab.path], icon="")
-                elif tab not in unused:
-                    st.page_link(self._targets[tab.path], icon="")
-            if unused:
-                with st.popover("More", type="tertiary", key=f"more_tabs_{self._current.path}"):
-                    for tab in unused:
-                        st.page_link(self._targets[tab.path])
+                self._link(tab, "tab_current" if tab is chosen else "")
+
+    def _link(self, entry: ConsolePage, marker: str) -> None:
+        """Show a link to a page, or to a tab of the current page. `marker` is a key for styles."""
+        is_tab = entry in self._current.tabs
+        parent = st.container(width="content", key=marker) if marker else st
+        parent.page_link(
+            self._targets[self._current.path if is_tab else entry.path],
+            label=entry.page.title,
+            icon="",
+            query_params={TAB_PARAM: entry.path} if is_tab else None,
+        )
 
     def _tabs_of(self, section: str) -> list[ConsolePage]:
         return [entry for entry in self._offered if entry.page.section == section]
-
-    def _is_used(self, tab: ConsolePage) -> bool:
-        kinds = tab.page.tab_once_used
-        return not kinds or not self._used_kinds().isdisjoint(kinds)
-
-    def _used_kinds(self) -> set[str]:
-        """Return the kinds that have resources, asking the node once each time a page opens."""
-        path, kinds = st.session_state.get(_USED_KINDS, ("", set()))
-        if path != self._current.path:
-            try:
-                listed = self._console.client.list_kinds()["kinds"]
-            except (ApiError, Unreachable):  # the page itself reports the error
-                listed = []
-            kinds = {kind["name"] for kind in listed if kind["total"]}
-            st.session_state[_USED_KINDS] = self._current.path, kinds
-        return set(kinds)

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Callable, Container
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Container, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import partial
+from types import ModuleType
 from typing import Final
 
+import streamlit as st
 from streamlit.string_util import validate_icon_or_emoji
 
 from app.console.former_pages import FORMER_PAGES
 from app.console.login import show_missing_permission
-from app.console.page import Page
+from app.console.page import TAB_PARAM, Page
 from app.console.session import Console
 from app.console.widgets.live import showing_errors
 from app.feature import features
@@ -45,11 +48,12 @@ _FORMER_PAGE: Final = Page("Chronos", ":material/arrow_forward:", 0, "", hidden=
 
 @dataclass(frozen=True, slots=True)
 class ConsolePage:
-    """A page's URL path, its metadata, and the function that renders it."""
+    """A page's URL path, its metadata, the function that renders it, and its tabs if it has any."""
 
     path: str
     page: Page
     render: Callable[[Console], None]
+    tabs: tuple[ConsolePage, ...] = ()
 
     def show(self, console: Console) -> None:
         """Render the page, or the reason why it cannot be shown."""
@@ -65,13 +69,41 @@ def _permission_for(page: Page, console: Console) -> str:
     return page.needs or ("job:read" if page.section and console.has_no_role else "")
 
 
-def is_offered(page: Page, console: Console) -> bool:
-    """Return whether the menu shows a page to this user. Its URL works either way."""
+def is_offered(entry: ConsolePage, console: Console) -> bool:
+    """Return whether the menu shows a page or tab to this user. Its URL works either way."""
+    if entry.tabs:
+        return any(is_offered(tab, console) for tab in entry.tabs)
+    page = entry.page
     return (
         not page.hidden
         and console.may(_permission_for(page, console))
         and bool(console.person or not page.with_logins)
     )
+
+
+def chosen_tab(tabs: Sequence[ConsolePage], console: Console) -> ConsolePage:
+    """Return the tab that the URL names, or else the first that is offered to the user."""
+    named = (tab for tab in tabs if tab.path == st.query_params.get(TAB_PARAM))
+    offered = (tab for tab in tabs if is_offered(tab, console))
+    return next(named, None) or next(offered, tabs[0])
+
+
+def _show_chosen_tab(tabs: Sequence[ConsolePage], console: Console) -> None:
+    chosen_tab(tabs, console).show(console)
+
+
+def _load_page(path: str, module: ModuleType) -> ConsolePage:
+    """Return the page that a module defines, with its tabs."""
+    section = FORMER_SECTIONS.get(module.PAGE.section, module.PAGE.section)
+    page = replace(module.PAGE, section=section)
+    if not page.tabs:
+        return ConsolePage(path, page, module.render)
+    tabs = []
+    for name in page.tabs:
+        tab = importlib.import_module(f"pages.{name}")
+        metadata = replace(page, tabs=(), **asdict(tab.TAB))
+        tabs.append(ConsolePage(name.rpartition(".")[2], metadata, tab.render))
+    return ConsolePage(path, page, partial(_show_chosen_tab, tabs), tuple(tabs))
 
 
 def find_pages() -> list[ConsolePage]:
@@ -84,9 +116,7 @@ def find_pages() -> list[ConsolePage]:
         for name in feature.page_modules():
             path = name.rpartition(".")[2]
             with feature.isolate(f"page {path}"):
-                module = importlib.import_module(name)
-                section = FORMER_SECTIONS.get(module.PAGE.section, module.PAGE.section)
-                entry = ConsolePage(path, replace(module.PAGE, section=section), module.render)
+                entry = _load_page(path, importlib.import_module(name))
                 if not feature.is_builtin:
                     _check_page(entry, pages)
                 pages[path] = entry

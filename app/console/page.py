@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
+
+TAB_PARAM: Final = "tab"
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,8 +22,9 @@ class Page:
         kinds: the resource kinds that the page covers.
         needs: a permission. Users who do not have it in any namespace get no tab.
         with_logins: whether there is no tab while authentication is off.
-        tab_once_used: resource kinds. The page is listed under "More" until there is a resource of
-            one of them.
+        tab_once_used: has no effect any more. Extensions may still set it.
+        tabs: the modules under `pages` that draw the parts of a page of Settings. Each defines a
+            `TAB` and a `render` function, and its name is the value of the URL parameter `tab`.
     """
 
     title: str
@@ -33,3 +37,15 @@ class Page:
     needs: str = ""
     with_logins: bool = False
     tab_once_used: tuple[str, ...] = ()
+    tabs: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Tab:
+    """Metadata of one part of a page. The attributes have the same meaning as in `Page`."""
+
+    title: str
+    keywords: str = ""
+    kinds: tuple[str, ...] = ()
+    needs: str = ""
+    with_logins: bool = False

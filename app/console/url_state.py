@@ -11,10 +11,11 @@ from typing import Final
 import streamlit as st
 from streamlit.runtime.scriptrunner import get_script_run_ctx
 
+from app.console.page import TAB_PARAM
 from app.console.session import SHOWN, SIDEBAR_PARAMS
 
-_IDENTIFYING_PARAMS: Final = ("id", "run")
-"""URL parameters that identify which resource or run a page shows."""
+_IDENTIFYING_PARAMS: Final = ("id", "run", TAB_PARAM)
+"""URL parameters that identify which resource, run or tab a page shows."""
 _UNBOUND: Final = "_unbound_params"
 
 

@@ -14,6 +14,7 @@ from app.writes.followers import allows_trial, changed_followers, check_lost_day
 from app.writes.job_checks import why_git_reverts
 from app.writes.job_parser import JobParser
 from app.writes.level import ClusterLevel
+from app.writes.namesakes import DeletedJob
 from app.writes.policies import Policies, add_warning, warn
 from app.writes.proposer import Proposer
 from app.writes.references import warn_about_selectors
@@ -139,8 +140,11 @@ class Jobs:
         request_id: str,
         dry_run: bool = False,
         shared: Sequence[ReplicatedJobData] = (),
+        restores: DeletedJob | None = None,
     ) -> list[Job]:
         """Create jobs atomically (all or none). `shared` has their data from other regions.
+
+        With `restores`, the only document gets that job's ID and its next version.
 
         Raises:
             InvalidDocument: lists every problem in every document, in a batch as
@@ -154,7 +158,7 @@ class Jobs:
             )
 
         def create() -> CreateJobs:
-            command = self._create_command(documents, actor, request_id, shared)
+            command = self._create_command(documents, actor, request_id, shared, restores)
             self._proposer.check(command, actor)
             if not self._was_accepted(request_id):
                 written = [(new.spec, new.enabled) for new in command.jobs]
@@ -423,6 +427,7 @@ class Jobs:
         actor: str,
         request_id: str,
         shared: Sequence[ReplicatedJobData] = (),
+        restores: DeletedJob | None = None,
     ) -> CreateJobs:
         """Validate job documents, and return the command that creates the jobs as of now.
 
@@ -444,12 +449,17 @@ class Jobs:
                     spec = scoped_job(spec, None, actor, document)
                     warn_about_reach(self._view, spec)
                     check_request(spec)
-                    identity = ReplicatedJobData(job_id(request_id, position), 1)
+                    identity = ReplicatedJobData(
+                        restores.id if restores else job_id(request_id, position), 1
+                    )
                     spec = self._with_written_fields(spec, document)
                 self._check_key(spec)
                 ping_key = self._ping_key(spec, None, identity if shared else None)
                 review = self._review(actor, None, spec, identity if shared else None)
                 new = self._new(identity, spec, enabled, ping_key, review)
+                if restores:  # a past fire time may have run already, under the same ID
+                    next_us = self._fires.next(spec, new.id) if enabled else None
+                    new = structs.replace(new, version=restores.version + 1, next_us=next_us)
                 if self._records_holders(spec):
                     holders = self._secret_holders(JobWrite(actor, None, spec, document))
                     new = structs.replace(new, secret_holders=holders)

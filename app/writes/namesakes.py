@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from app.writes.policies import add_warning
 from app.writes.refused import Refused
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.guard.roles import BUILT_IN
 from engine.history.queries.resource_versions import ResourceHistory
 from engine.model.jobs.job import Document, Job
@@ -103,8 +103,17 @@ def restored_resource(find_history: FindHistory, key: str, versions: Sequence[Ve
     return config
 
 
+class DeletedJob(NamedTuple):
+    """A deleted job that is being restored, with its last version."""
+
+    id: JobId
+    namespace: str
+    name: str
+    version: int
+
+
 def restored_job(
-    find_history: FindHistory, find_version: FindVersion, job: Job, version: Version
+    find_history: FindHistory, find_version: FindVersion, job: Job | DeletedJob, version: Version
 ) -> Document:
     """Return a job's earlier version, in which the approvers that were deleted are marked."""
     config: Document = deepcopy(version["config"])

@@ -1,11 +1,11 @@
-"""Rolls jobs back to earlier versions."""
+"""Rolls jobs back to earlier versions, and restores deleted jobs."""
 
 from __future__ import annotations
 
 import asyncio
 
 from app.writes.jobs import Jobs
-from app.writes.namesakes import FindHistory, FindVersion, restored_job
+from app.writes.namesakes import DeletedJob, FindHistory, FindVersion, restored_job
 from app.writes.refused import Refused, known_job
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
@@ -74,3 +74,36 @@ class Versions:
             )
             raise Refused("CONFLICT", message, error.problems) from error
         return changed, job.version
+
+    async def restore(
+        self, job_id: str, version: int, *, enabled: bool, actor: str, request_id: str
+    ) -> Job:
+        """Create a deleted job again from its last version. It keeps its ID, and so its history.
+
+        Raises:
+            Refused: the version is not recorded or no longer valid, or the job's name is taken.
+        """
+        recorded = await asyncio.to_thread(self._find, job_id, version)
+        if recorded is None:
+            raise Refused("NOT_FOUND", f"job {job_id} has no version {version}")
+        job = DeletedJob(
+            job_id, recorded["config"]["namespace"], recorded["config"]["name"], version
+        )
+        config = await asyncio.to_thread(
+            restored_job, self._find_history, self._find, job, recorded
+        )
+        config["enabled"] = enabled
+        config.setdefault("window_start", "fixed")  # as in `rollback`
+        if config.get("inherits_covers"):
+            del config["covers"]
+        try:
+            (restored,) = await self._jobs.create(
+                [config], actor=actor, request_id=request_id, restores=job
+            )
+        except InvalidDocument as error:
+            message = (
+                f"job {job.name} cannot be restored as it was ({error}); create a new job from "
+                "its last version instead"
+            )
+            raise Refused("CONFLICT", message, error.problems) from error
+        return restored

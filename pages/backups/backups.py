@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.page import Page
+from app.console.page import Page, Tab
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, header, section
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
+    "Backups", ":material/backup:", 4, "Settings", tabs=("backups.backups", "cold_storage.depots")
+)
+TAB = Tab(
     "Backups",
-    ":material/backup:",
-    -38,
-    "Settings",
     needs="admin:cluster",
     keywords="restore recovery disaster snapshot nightly copy s3 bucket point in time",
     kinds=("backup",),

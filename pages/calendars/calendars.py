@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.console.page import Page
 from app.console.session import Console, show_failure
+from app.console.table import by_column, static_table
 from app.console.widgets.button_keys import resource_key, subject_key
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import exact_time, plain
 from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.upload import uploaded_text
 from app.formats.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
-from engine.core.english import SHORT_WEEKDAYS, counted
+from engine.core.english import SHORT_WEEKDAYS
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -105,13 +105,16 @@ def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
         ]
         rows += [(text, text, "closed date") for text in calendar["dates"] if text.startswith(year)]
         rows += [
-            (clock(span["from"], console.zone), clock(span["until"], console.zone), span["label"])
+            (
+                exact_time(span["from"], console.zone),
+                exact_time(span["until"], console.zone),
+                span["label"],
+            )
             for span in calendar["spans"]
             if span["from"].startswith(year)
         ]
-        table = pd.DataFrame(sorted(rows), columns=["from", "to", "reason"])
-        description = f"{counted(len(table), 'closure')} of {calendar['name']} in {year}"
-        st.dataframe(table, hide_index=True, key="closures_table", alt=description)
+        values = by_column(["from", "to", "reason"], sorted(rows))
+        static_table(values, key="closures_table", noun="closure", wrapped=("reason",))
 
 
 def _today() -> str:

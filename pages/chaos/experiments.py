@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
+from analytics.charts.units import milliseconds
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.table import Column, when
+from app.console.table import Cell, Column, static_table, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.explore import draw_chart
 from app.console.widgets.format import clock, plain
@@ -28,12 +28,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Chaos experiments",
     ":material/science:",
-    -33,
+    12,
     "Settings",
     needs="experiment:read",
     keywords="chaos fault injection game day resilience outage",
     kinds=("experiment",),
-    tab_once_used=("experiment",),
 )
 ACTIVE_STATES: Final = ("begins", "running")
 STATES: Final = {
@@ -57,13 +56,12 @@ LABELS: Final = {
 NODES: Final = {"follower": "one follower node", "leader": "the leader"}
 SHOWN: Final = 5
 PACE: Final = "2s"
-MEASURES: Final[dict[str, Any]] = {
+MEASURES: Final = {
     "runs": "finished",
     "failed": "failed",
     "retried": "retried",
     "missed": "missed",
     "unrecorded": "no record",
-    "late_ms": st.column_config.NumberColumn("start delay (p99)", format="%.0f ms"),
 }
 
 
@@ -154,11 +152,13 @@ def _report(console: Console, name: str, runs: bool) -> None:
     if over_time["since"]:
         for chart in experiment_charts(over_time, console.zone):
             draw_chart(chart, key=f"experiment_{chart.shape}", height=180)
-    st.dataframe(
-        pd.DataFrame([status["before"], status["during"]], index=["before", "during"]),
-        alt="Run outcomes before and during the experiment",
-        column_config=MEASURES,
-    )
+    periods: list[Any] = [status["before"], status["during"]]
+    values: dict[str, Sequence[Cell]] = {
+        "period": ["before", "during"],
+        **{title: [period[name] for period in periods] for name, title in MEASURES.items()},
+        "start delay (p99)": [milliseconds(period["late_ms"]) for period in periods],
+    }
+    static_table(values, key="experiment_outcomes", noun="period")
     for note in status["notes"]:
         st.caption(f"{clock(note['at'], console.zone)} · {plain(note['text'])}")
     if runs and console.may("experiment:run"):

@@ -5,14 +5,15 @@ from __future__ import annotations
 import contextlib
 import functools
 import time
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import Unreachable
-from app.console.page import Page
+from app.console.page import Page, Tab
 from app.console.session import Console
+from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import header, section, unreachable
 from app.features.cluster.client import drain_and_remove
@@ -23,8 +24,10 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Nodes", ":material/hub:", -40, "Settings", keywords="cluster leader raft health alarms"
+    "Cluster", ":material/hub:", -40, "Settings", tabs=("cluster.cluster", "workers.workers")
 )
+TAB = Tab("Nodes", keywords="cluster leader raft health alarms")
+ROLE_COLORS = {"leader": "violet", "follower": "green", "learner": "blue", "unreachable": "red"}
 CATCH_UP_OPTION = "Run them according to each job's policy"
 MOST_CURRENT = "the most current node"
 HANDOVER_POLLS = 12
@@ -33,7 +36,7 @@ HANDOVER_POLL_S = 0.25
 
 def render(console: Console) -> None:
     status = console.client.cluster.status()
-    with header("Nodes"):
+    with header("Cluster"):
         if (
             console.may("admin:cluster")
             and status.get("held")
@@ -227,34 +230,17 @@ def _live(console: Console) -> None:
         nodes = status["nodes"]
         for node in nodes:
             _show_progress(node)
-        table = pd.DataFrame(
-            {
-                "node": [node["node_id"] for node in nodes],
-                "role": [[node["role"]] for node in nodes],
-                "version": [node.get("version") for node in nodes],  # 0.1.0 does not list it
-                "raft address": [node["address"] for node in nodes],
-                "REST address": [node["http_address"] or "–" for node in nodes],
-                "log index": [node["match_index"] for node in nodes],
-                "lag": [node["lag"] for node in nodes],
-                "clock": [_offset(node) for node in nodes],
-            }
-        )
-        st.dataframe(
-            table,
-            key="cluster_nodes",
-            alt=f"{counted(len(nodes), 'node')} of the cluster",
-            hide_index=True,
-            row_height=36,
-            placeholder="–",
-            column_config={
-                "role": st.column_config.MultiselectColumn(
-                    options=["leader", "follower", "learner", "unreachable"],
-                    color=["violet", "gray", "blue", "red"],
-                ),
-                "lag": st.column_config.Column(help="Log entries that the node has yet to copy."),
-                "clock": "clock offset",
-            },
-        )
+        values: dict[str, Sequence[Cell]] = {
+            "node": [node["node_id"] for node in nodes],
+            "role": [badge(node["role"], ROLE_COLORS.get(node["role"], "gray")) for node in nodes],
+            "version": [node.get("version") for node in nodes],  # 0.1.0 does not list it
+            "raft address": [node["address"] for node in nodes],
+            "REST address": [node["http_address"] or "–" for node in nodes],
+            "log index": [node["match_index"] for node in nodes],
+            "entries behind": [node["lag"] for node in nodes],
+            "clock offset": [_offset(node) for node in nodes],
+        }
+        static_table(values, key="cluster_nodes", noun="node")
     if len(status["nodes"]) == 1:
         st.markdown(
             "This cluster has one node, so there is no failover. You can "

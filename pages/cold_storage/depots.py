@@ -1,4 +1,4 @@
-"""Console page for cold storage: which days of old attempts are in a bucket or directory."""
+"""Console tab for cold storage: which days of old attempts are in a bucket or directory."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
 from app.console.table import Column
 from app.console.widgets.format import plain
@@ -20,22 +20,18 @@ from pages.backups.location_fields import location_fields
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Cold storage",
-    ":material/warehouse:",
-    -34,
-    "Settings",
     needs="admin:cluster",
     keywords="depots old history archive parquet s3 bucket storage disk retention lake",
     kinds=("depot",),
-    tab_once_used=("depot",),
 )
 STATES: Final = {"kept": "green", "empty": "blue", "failing": "red", "off": "gray"}
 LABELS: Final = {"kept": "working", "off": "disabled"}
 
 
 def render(console: Console) -> None:
-    with header("Cold storage", "old run history, moved off the nodes' disks · days are in UTC"):
+    with header("Backups", "old run history, moved off the nodes' disks · days are in UTC"):
         status_actions(console, "depot", "storage location", _new_location)
     depots = console.client.depots.list_states()["depots"]
     if not depots:

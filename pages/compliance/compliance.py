@@ -1,4 +1,4 @@
-"""Console page for compliance: each control's status and evidence, and attestations."""
+"""Console tab for compliance: each control's status and evidence, and attestations."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -16,11 +16,8 @@ from app.features.compliance.client import download_report, status_label, totals
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Compliance",
-    ":material/verified_user:",
-    7,
-    "Settings",
     needs="admin:audit",
     with_logins=True,
     keywords="soc2 hipaa gdpr pci controls evidence attest",
@@ -42,7 +39,7 @@ FILES: Final = {"PDF": "pdf", "Excel": "xlsx", "HTML": "html", "CSV": "csv"}
 
 def render(console: Console) -> None:
     with header(
-        "Compliance", "framework controls, checked against the current state of this cluster"
+        "Policies", "framework controls, checked against the current state of this cluster"
     ):
         pass
     summaries = console.client.compliance.list_frameworks()["frameworks"]

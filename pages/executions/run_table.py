@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -27,6 +28,7 @@ from app.console.table import (
     text,
     when,
 )
+from app.console.table.view import PAGE_SIZE
 from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter
@@ -51,6 +53,9 @@ STATUSES: Final = [
 OPEN: Final = ("running", "pending")
 FAILED: Final = ("failed", "unknown")
 TRIGGERS: Final = {"schedule": "", "replay": "run again", "backfill": "repair"}
+NO_MATCH: Final = "No run in this time range has these words in its name, error or cause."
+SEARCH_PAGE_SIZE: Final = 10
+"""The rows on a page of a search, which leave room for the matching lines of logs below them."""
 SLOW_PACE_S: Final = 30.0
 """The interval between refreshes of a search, which reads the whole history."""
 
@@ -61,28 +66,55 @@ def run_table(
     *,
     of_one_job: bool = False,
     with_dates: bool = False,
+    show_answer: Callable[[str, str], None] | None = None,
 ) -> None:
     """Show the runs of a filter, and update them while its range follows the current time."""
     columns = [column for column in _columns(console) if not (of_one_job and column.title == "Job")]
     if with_dates:
         columns.insert(0, Column("For date", date_words))
 
+    def fetch(page: PageRequest) -> Rows[types.Execution]:
+        rows = _fetch(console, runs, page)
+        if show_answer and page.is_shown:
+            show_answer(*runs_summary(rows.rows, is_latest=not (page.sort or page.cursor)))
+        return rows
+
     def draw() -> None:
         table(
             console,
-            partial(_fetch, console, runs),
+            fetch,
             columns,
             key="runs",
             noun="run",
             identify=partial(_identify, console),
             actions=_actions(console),
             filters=runs.params,
-            empty="No run matches these filters in this time range.",
+            empty=NO_MATCH if runs.search else "No run matches these filters in this time range.",
+            page_size=SEARCH_PAGE_SIZE if runs.search else PAGE_SIZE,
+            default_sort="-completed_at",
             is_main=True,
         )
 
     events = {"namespace": None if runs.job else console.namespace or None}
     live("runs_live", draw, pace_s=SLOW_PACE_S if runs.search else PACE_S, events=events)
+
+
+def runs_summary(runs: Sequence[types.Execution], *, is_latest: bool) -> tuple[str, str]:
+    """Return how many of the listed runs failed, and a second sentence about the open ones."""
+    ended = [run for run in runs if run["status"] not in OPEN]
+    failed = sum(status_label(run) in (*FAILED, "missed") for run in ended)
+    has_missed = any(status_label(run) == "missed" for run in ended)
+    counts = {status: sum(run["status"] == status for run in runs) for status in OPEN}
+    aside = ", ".join(f"{count} {status}" for status, count in counts.items() if count)
+    if not ended:
+        sentence = "None of these runs has ended yet." if runs else "There are no runs to show."
+    elif len(ended) == 1:
+        sentence = f"One run has ended, with the status {status_label(ended[0])}."
+    else:
+        subject = f"the latest {len(ended)} runs" if is_latest else f"these {len(ended)} runs"
+        count = "All" if failed == len(ended) else failed or "None"
+        sentence = f"{count} of {subject} failed{' or were missed' if has_missed else ''}."
+    return sentence, aside and f"{aside}."
 
 
 def failure_line(run: types.Execution) -> str:
@@ -129,17 +161,23 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
         return lines(text(run["job_name"] or run["job_id"], link(run)), run["namespace"])
 
     def scheduled(run: types.Execution) -> Cell:
-        return when(run["scheduled_time"], console.zone_of(run), link(run))
+        return when(run["scheduled_time"], console.zone_of(run), link(run), is_relative=False)
+
+    def ended(run: types.Execution) -> Cell:
+        return when(run["completed_at"], console.zone_of(run))
 
     def status(run: types.Execution) -> Cell:
         rerun = [badge("repeated", "gray")] if run["replay_count"] else []
         warnings = [badge(warnings_label(run), "orange")] if run.get("warnings") else []
-        trigger = TRIGGERS.get(run["trigger"], run["trigger"])
-        return lines([badge(status_label(run)), *warnings, *rerun], trigger)
+        return [badge(status_label(run)), *warnings, *rerun]
 
     def reason(run: types.Execution) -> Cell:
         summary, warning = cause(run, console.zone_of(run)), next(iter(run.get("warnings", ())), "")
-        return lines(summary, failure_line(run) or warning) if summary else warning
+        trigger = TRIGGERS.get(run["trigger"], run["trigger"])
+        if not (summary or warning):
+            return trigger
+        notes = (failure_line(run) or warning) if summary else "", trigger
+        return lines(summary or warning, " · ".join(filter(None, notes)))
 
     def lateness(run: types.Execution) -> Cell:
         return milliseconds(run.get("lateness_ms") if run["trigger"] == "schedule" else None)
@@ -148,8 +186,9 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
     return [
         Column("Job", job, sort="job_name"),
         Column("Status", status),
-        Column("Scheduled", scheduled, sort="scheduled_time"),
+        Column("Scheduled", scheduled, sort="scheduled_time", is_minor=True),
         Column("Reason", reason, style="prose", is_minor=True),
+        Column("Ended", ended, sort="completed_at"),
         number("Duration", lambda run: duration(duration_ns(run)), sort="duration"),
         number("Late by", lateness, sort="lateness"),
         number("Attempts", lambda run: run["attempts"], sort="attempts"),

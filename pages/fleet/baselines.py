@@ -5,15 +5,15 @@ It shows each cluster's sync status, and what a push would change.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
+from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import confirm_button, empty_state, section
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -71,27 +71,15 @@ def _clusters(console: Console, status: types.BaselineStatus) -> None:
     if not clusters:
         st.caption("No cluster has the labels that this baseline selects.")
         return
-    table = pd.DataFrame(
-        {
-            "state": [[cluster["state"]] for cluster in clusters],
-            "cluster": [cluster["cluster"] for cluster in clusters],
-            "checked": [clock(cluster.get("checked_at"), console.zone) for cluster in clusters],
-            "differences": [cluster["drifted"] for cluster in clusters],
-        }
-    )
-    st.dataframe(
-        table,
-        key="fleet_baseline",
-        hide_index=True,
-        row_height=36,
-        alt=f"{counted(len(clusters), 'cluster')} and whether each matches the baseline",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(COLORS), color=list(COLORS.values())
-            ),
-            "differences": st.column_config.ListColumn(),
-        },
-    )
+    values: dict[str, Sequence[Cell]] = {
+        "state": [
+            badge(cluster["state"], COLORS.get(cluster["state"], "gray")) for cluster in clusters
+        ],
+        "cluster": [cluster["cluster"] for cluster in clusters],
+        "checked": [clock(cluster.get("checked_at"), console.zone) for cluster in clusters],
+        "differences": [", ".join(cluster["drifted"]) for cluster in clusters],
+    }
+    static_table(values, key="fleet_baseline", noun="cluster", wrapped=("differences",))
     for cluster in clusters:
         if cluster["why"]:  # shown below the table, because a cell would truncate it
             st.markdown(f"**{plain(cluster['cluster'])}**: {plain(cluster['why'])}")

@@ -17,12 +17,11 @@ from pages.fleet.upgrades import upgrades
 PAGE = Page(
     "Fleet",
     ":material/lan:",
-    -35,
+    11,
     "Settings",
     needs="cluster:read",
     keywords="clusters members regions control plane versions upgrade order baselines",
     kinds=("cluster", "baseline"),
-    tab_once_used=("cluster",),
 )
 CLUSTERS: Final = "Clusters"
 UPGRADES: Final = "Upgrades"

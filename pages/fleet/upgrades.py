@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
+from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import plain
-from engine.core.english import counted
 
 COLORS: Final = {"next": "blue", "proving": "yellow", "waits": "gray", "done": "green"}
 LABELS: Final = {
@@ -46,25 +46,13 @@ def upgrades(console: Console) -> None:
     else:
         st.markdown(f"No cluster can be upgraded to **{version}** right now.")
     clusters = order["clusters"]
-    table = pd.DataFrame(
-        {
-            "wave": [cluster["wave"] for cluster in clusters],
-            "cluster": [cluster["cluster"] for cluster in clusters],
-            "version": [cluster["version"] for cluster in clusters],
-            "state": [[LABELS[cluster["state"]]] for cluster in clusters],
-            "reason": [cluster["why"] for cluster in clusters],
-        }
-    )
-    st.dataframe(
-        table,
-        key="fleet_order",
-        hide_index=True,
-        row_height=36,
-        placeholder="–",
-        alt=f"{counted(len(clusters), 'cluster')} in upgrade order",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(LABELS.values()), color=list(COLORS.values())
-            )
-        },
-    )
+    values: dict[str, Sequence[Cell]] = {
+        "wave": [cluster["wave"] for cluster in clusters],
+        "cluster": [cluster["cluster"] for cluster in clusters],
+        "version": [cluster["version"] for cluster in clusters],
+        "state": [
+            badge(LABELS[cluster["state"]], COLORS[cluster["state"]]) for cluster in clusters
+        ],
+        "reason": [cluster["why"] for cluster in clusters],
+    }
+    static_table(values, key="fleet_order", noun="cluster", wrapped=("reason",))

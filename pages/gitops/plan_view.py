@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
+from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import plain
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -20,7 +19,7 @@ SHORT: Final = 12
 LISTED: Final = 100
 
 
-def show_plan(plan: types.RepositoryPlan) -> None:
+def show_plan(plan: types.RepositoryPlan, key: str) -> None:
     """Show a plan's summary, errors, warnings and changes."""
     st.markdown(f"Commit `{plan['commit'][:SHORT]}`: {plain(plan['summary'])}")
     for error in plan["faults"]:
@@ -29,28 +28,22 @@ def show_plan(plan: types.RepositoryPlan) -> None:
         st.markdown(f":orange[{plain(warning)}]")
     show_ignored(plan)
     if plan["changes"]:
-        _changes(plan["changes"])
+        _changes(plan["changes"], key)
 
 
-def _changes(changes: Sequence[types.PlannedChange]) -> None:
-    columns: dict[str, Sequence[object]] = {
-        "change": [[change["result"]] for change in changes],
+def _changes(changes: Sequence[types.PlannedChange], key: str) -> None:
+    columns: dict[str, Sequence[Cell]] = {
+        "change": [
+            badge(change["result"], RESULTS.get(change["result"], "gray")) for change in changes
+        ],
         "resource": [change["thing"] for change in changes],
         "file": [change["path"] for change in changes],
         "fields": [", ".join(change["fields"]) for change in changes],
         "effect": [change["effect"] for change in changes],
         "cost": [change.get("cost", "") for change in changes],
     }
-    st.dataframe(
-        pd.DataFrame({title: cells for title, cells in columns.items() if any(cells)}),
-        hide_index=True,
-        alt=f"{counted(len(changes), 'resource')} that would change",
-        column_config={
-            "change": st.column_config.MultiselectColumn(
-                options=list(RESULTS), color=list(RESULTS.values())
-            )
-        },
-    )
+    filled = {title: cells for title, cells in columns.items() if any(cells)}
+    static_table(filled, key=key, noun="change", wrapped=("fields", "effect"))
 
 
 def show_ignored(result: types.RepositoryStatus | types.RepositoryPlan) -> None:

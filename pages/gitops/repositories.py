@@ -28,12 +28,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Git sync",
     ":material/source:",
-    7,
+    8,
     "Settings",
     needs="admin:cluster",
     keywords="git gitops github gitlab gitea sync drift branch commit plan repositories",
     kinds=("repository",),
-    tab_once_used=("repository",),
 )
 STATES: Final = {
     "synced": "green",
@@ -139,7 +138,7 @@ def _plan(console: Console, name: str) -> None:
     planned, branch, plan = st.session_state.get(PLANNED, ("", "", None))
     if plan is None or planned != name:
         return
-    show_plan(plan)
+    show_plan(plan, "repository_plan")
     if branch and plan["changes"] and not plan["faults"]:
         with st.container(horizontal=True):
             for label, merge in (("Open a pull request", False), ("Merge", True)):

@@ -41,7 +41,7 @@ def repository_form(form: ResourceForm) -> None:
             st.warning("Connected, but the sync would fail.", icon=":material/warning:")
         else:
             st.success("Connected. Nothing has been saved yet.", icon=":material/check:")
-        show_plan(plan)
+        show_plan(plan, "form_plan")
 
 
 def _show_fields(form: ResourceForm, url: str, servers: Mapping[str, str]) -> None:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.columns import IGNORED, METRIC, Plan, make_plan
@@ -15,11 +15,11 @@ from app.client.history_import import Account, import_lines, job_mapping_of, lab
 from app.client.past_runs import Reading, own_words, to_document, zone_note, zone_of
 from app.client.sheets import Sheet, form_of
 from app.console.session import Console, show_error
-from app.console.widgets.format import clock, plain
+from app.console.table import Cell, by_column, static_table
+from app.console.widgets.format import exact_time, plain
 from app.console.widgets.layout import section
 from app.console.widgets.upload import encoding_choice, show_file_problems
 from app.formats.spelled import Order, Sign
-from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 
 if TYPE_CHECKING:
@@ -83,11 +83,6 @@ SIGNS: Final[dict[Sign, str]] = {
 }
 
 
-WIDTHS: Final = {
-    "line": st.column_config.NumberColumn(width=70, format="%d"),
-    "problem": st.column_config.TextColumn(width="large"),
-    "reason": st.column_config.TextColumn(width="large"),
-}
 RESULT: Final = "import_result"
 
 
@@ -233,7 +228,7 @@ def _example(value: Any) -> str:
 
 
 def _preview(console: Console, chosen: ImportSelection) -> None:
-    rows = []
+    rows: list[dict[str, Cell]] = []
     for line in islice(chosen.sheet.lines(), PREVIEW_ROWS):
         error_detail, document = line.fault, dict[str, Any]()
         if error_detail is None:
@@ -261,22 +256,16 @@ def _preview(console: Console, chosen: ImportSelection) -> None:
                 },
             }
         )
-    table = pd.DataFrame(rows)
-    if not table.empty and not table["problem"].any():
-        del table["problem"]
+    values = {title: [row[title] for row in rows] for title in (rows[0] if rows else ())}
+    if not any(values.get("problem", ())):
+        values.pop("problem", None)
     caption = f"the first rows as they will be imported · times in {console.zone}"
     with section("Preview", caption, key="import_preview"):
-        st.dataframe(
-            table,
-            hide_index=True,
-            key="import_rows",
-            column_config=WIDTHS,
-            alt=f"The first {counted(len(table), 'row')} of the file as they will be imported",
-        )
+        static_table(values, key="import_rows", noun="row", wrapped=("problem",))
 
 
 def _format_time(text: str | None, zone: str) -> str:
-    return clock(text, zone) if text else ""
+    return exact_time(text, zone) if text else ""
 
 
 def _import_buttons(console: Console, chosen: ImportSelection) -> None:
@@ -371,29 +360,18 @@ def _jobs(account: Account) -> None:
         (job["source"], job["job"] or "", MATCHES[job["match"]], job["rows"])
         for job in account.job_report()
     ]
-    st.dataframe(
-        pd.DataFrame(rows, columns=["name in the file", "job", "match", "rows"]),
-        hide_index=True,
-        key="import_job_matches",
-        alt=f"The jobs for {counted(len(rows), 'name')} in the file",
-    )
+    titles = ["name in the file", "job", "match", "rows"]
+    static_table(by_column(titles, rows), key="import_job_matches", noun="name")
 
 
 def _refusals(account: Account) -> None:
     refusals = account.refusals[:REFUSALS_SHOWN]
     if len(account.refusals) > len(refusals):
         st.caption(f"Showing the first {len(refusals)} errors.")
-    st.dataframe(
-        pd.DataFrame(
-            {
-                "line": [refusal.line for refusal in refusals],
-                "column": [refusal.field for refusal in refusals],
-                "reason": [refusal.reason for refusal in refusals],
-                "hint": [_console_hint(refusal.hint) for refusal in refusals],
-            }
-        ),
-        hide_index=True,
-        key="import_refusals",
-        alt=f"{counted(len(refusals), 'reason')} why rows were rejected",
-        column_config=WIDTHS,
-    )
+    values: dict[str, Sequence[Cell]] = {
+        "line": [refusal.line for refusal in refusals],
+        "column": [refusal.field for refusal in refusals],
+        "reason": [refusal.reason for refusal in refusals],
+        "hint": [_console_hint(refusal.hint) for refusal in refusals],
+    }
+    static_table(values, key="import_refusals", noun="error", wrapped=("reason", "hint"))

@@ -27,15 +27,7 @@ if TYPE_CHECKING:
 
     from app.sdk.chronos_client import types
 
-PAGE = Page(
-    "Import",
-    ":material/move_to_inbox:",
-    3,
-    "Jobs",
-    needs="job:create",
-    keywords="import jobs crontab cron kubernetes cronjob systemd timer airflow dag eventbridge "
-    "dkron rundeck cronicle github actions cloud scheduler run history csv parquet migrate export",
-)
+PAGE = Page("Import", ":material/move_to_inbox:", 3, "Jobs", hidden=True, needs="job:create")
 SOURCE_PARAM: Final = "source"
 EXPORT_FORMATS: Final = {
     "crontab": ("Download as a crontab", "chronos-jobs"),
@@ -49,7 +41,7 @@ _SYSTEMS: Final = "_import_systems"
 
 
 def render(console: Console) -> None:
-    with header("Import"):
+    with header("Import", parent=("Jobs", lambda: console.go("jobs"))):
         _export(console)
     systems = _systems(console)
     titles = {name: system["title"] for name, system in systems.items()}

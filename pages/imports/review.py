@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import partial
-from textwrap import shorten
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
+from app.console.table import Cell, badge, by_column, static_table
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import manual_link, plain
 from app.console.widgets.layout import section
@@ -27,7 +26,6 @@ from pages.imports.missing_connections import (
 )
 from pages.imports.preview import (
     OUTCOMES,
-    SOURCE_NAME,
     FieldChange,
     JobImport,
     changes_of,
@@ -47,9 +45,6 @@ LISTED: Final = 12
 _PREVIEW: Final = "_import_preview"
 _RESULT: Final = "_import_result"
 _IMPORT: Final = "import_now"
-CELL_CHARS_MAX: Final = 50
-SUBJECTS_CHARS_MAX: Final = 200
-NOTES_VISIBLE: Final = 6
 NOTES_MAX: Final = 200
 NOTES_HEIGHT_PX: Final = 280
 
@@ -91,7 +86,7 @@ def review(console: Console, job_import: JobImport) -> None:
             forget_import()
             state[_RESULT] = job_import, result
             st.rerun()
-        _show_rows(rows, summary)
+        _show_rows(rows)
         for remark in report["remarks"]:
             # The wizard has its own controls for what these remarks do with chronosctl.
             if not remark.startswith("before you import"):
@@ -136,52 +131,16 @@ def _actions(
     return is_ready and (clicked or is_confirmed)
 
 
-def _show_rows(rows: Sequence[Mapping[str, Any]], summary: str) -> None:
+def _show_rows(rows: Sequence[Mapping[str, Any]]) -> None:
     has_files = len({row["file"] for row in rows} - {""}) > 1
     titles = [title for title in max(rows, key=len) if has_files or title != "file"]
-    table = {
+    values: dict[str, Sequence[Cell]] = {
         title: [row.get(title) or (None if title == "line" else "") for row in rows]
         for title in titles
         if any(row.get(title) for row in rows)
     }
-    labels, colors = zip(*OUTCOMES.values(), strict=True)
-    st.dataframe(
-        pd.DataFrame(table | {"result": [[OUTCOMES[row["result"]][0]] for row in rows]}),
-        hide_index=True,
-        key="import_items",
-        row_height=36,
-        placeholder="",
-        alt=f"{counted(len(rows), 'item')} in the file: {summary}",
-        column_config={
-            "result": st.column_config.MultiselectColumn(width=150, options=labels, color=colors),
-            "line": st.column_config.NumberColumn(width=50),
-            "notes": st.column_config.TextColumn(width="large"),
-        },
-    )
-    _show_long_notes(rows, has_files)
-
-
-def _show_long_notes(rows: Sequence[Mapping[str, Any]], has_files: bool) -> None:
-    """Repeat the notes that are too long for a table cell, which cuts them off."""
-
-    def subject(row: Mapping[str, Any]) -> str:
-        if not row["line"]:
-            return str(row[SOURCE_NAME])
-        return f"{row['file']}, line {row['line']}" if has_files else f"Line {row['line']}"
-
-    subjects = defaultdict[str, list[str]](list)
-    for row in rows:
-        if len(row["notes"]) > CELL_CHARS_MAX:
-            subjects[row["notes"]].append(subject(row))
-    notes = [
-        f"- **{plain(shorten('; '.join(names), SUBJECTS_CHARS_MAX))}:** {plain(note)}"
-        for note, names in subjects.items()
-    ]
-    if notes:
-        with st.container(height=NOTES_HEIGHT_PX if len(notes) > NOTES_VISIBLE else "content"):
-            st.markdown("\n".join(notes[:NOTES_MAX]))
-            if len(notes) > NOTES_MAX:
-                st.caption("For the other notes, double-click their cells in the table.")
+    values["result"] = [badge(*OUTCOMES[row["result"]]) for row in rows]
+    static_table(values, key="import_items", noun="item", wrapped=("notes",))
 
 
 def _warn_about_commands(console: Console, options: JobOptions, count: int) -> None:
@@ -201,18 +160,15 @@ def _show_changes(changes: Sequence[FieldChange]) -> None:
     """Show the job fields that differ in the file, and which value will be used."""
     conflicts = sum(change.is_conflict for change in changes)
     summary = f"{counted(conflicts, 'conflict')}: the values changed in Chronos are kept"
-    table = pd.DataFrame(
+    values = by_column(
+        ["job", "field", "in Chronos", "in the file", "taken from"],
         [(*change[:-1], "Chronos" if change.is_conflict else "the file") for change in changes],
-        columns=["job", "field", "in Chronos", "in the file", "taken from"],
     )
     with section(
         "Changes since the last import", summary if conflicts else "", key="import_changes"
     ):
-        st.dataframe(
-            table,
-            hide_index=True,
-            key="import_fields",
-            alt=f"{counted(len(changes), 'changed field')}, with {counted(conflicts, 'conflict')}",
+        static_table(
+            values, key="import_fields", noun="change", wrapped=("in Chronos", "in the file")
         )
 
 

@@ -22,6 +22,7 @@ from app.console.widgets.pauses import length_and_note, pause_label
 from app.console.widgets.run_inputs import changed_inputs
 from engine.core.english import counted
 from pages.jobs.bulk_change import change_fields, preview, replace_fields
+from pages.jobs.deleted_jobs import DELETION_EFFECT, restore_jobs
 from pages.jobs.export import jobs_yaml
 from pages.jobs.job_columns import SWITCH_OFF, SWITCH_ON
 from pages.work.run_work import offer_repair
@@ -108,7 +109,7 @@ ACTIONS: Final = (
         do="delete",
         past="deleted",
         needs="job:delete",
-        effect="The jobs stop running, and active runs are cancelled. Their history is kept.",
+        effect=DELETION_EFFECT,
     ),
 )
 
@@ -228,12 +229,17 @@ def _send(
     )
     if done is None:
         return None
-    undo = cast("types.BulkRequest | None", None if past == "reverted" else done["undo"])
+    undo: Callable[[], Result | None] | None = None
+    if request["do"] == "delete" and done["changed"]:  # a job returns before those that need it
+        deleted = [Item(row["job_id"], row["job"]) for row in reversed(done["changed"])]
+        undo = partial(restore_jobs, console, deleted)
+    elif done["undo"] and past != "reverted":
+        undo = partial(_send, console, cast("types.BulkRequest", done["undo"]), "reverted")
     names = {item.id: item.label for item in items}  # the node cannot name a deleted job
     return Result(
         f"{counted(len(done['changed']), 'job')} {past}",
         [(names.get(row["job"], row["job"]), row["reason"]) for row in done["skipped"]],
-        partial(_send, console, undo, "reverted") if undo else None,
+        undo,
     )
 
 
@@ -269,7 +275,9 @@ def undoable_changes(console: Console) -> None:
             raise
         batches = []  # nodes of older releases do not record bulk changes
     if not batches:
-        st.caption("There are no bulk changes to undo.")
+        st.caption(
+            "There are no bulk changes to undo. To restore a job, filter by the state **deleted**."
+        )
     for batch in batches:
         with st.container(horizontal=True, vertical_alignment="center"):
             jobs = counted(batch["undoable"], "job")

@@ -82,8 +82,8 @@ def preview(console: Console, request: types.BulkRequest) -> dict[str, int]:
     if changes:  # a changed secret is not listed
         columns: list[Column[_Change]] = [
             Column("Job", lambda change: lines(change[0], change[1])),
-            Column("Before", lambda change: change[2], style="prose"),
-            Column("After", lambda change: change[3], style="prose"),
+            Column("Before", lambda change: change[2], style="wrapped"),
+            Column("After", lambda change: change[3], style="wrapped"),
         ]
         table(
             console,

@@ -24,16 +24,18 @@ def deleted_job_page(console: Console, identity: str) -> None:
         for version in console.client.jobs.list_versions(identity)["versions"]
     }
     last = versions[max(versions)]["config"]
-    with header(last["name"]):
+    may_restore = console.may("job:create", last["namespace"])
+    with header(last["name"], last["namespace"], parent=("Jobs", lambda: console.go("jobs"))):
         console.link("Show runs", "executions", executions_job=identity, since=ALL_TIME)
-        restore = console.may("job:create", last["namespace"]) and st.button(
-            "Restore", type="primary", icon=":material/restore_from_trash:"
+        is_copied = may_restore and st.button("Create a new job from this version")
+        is_restored = may_restore and st.button("Restore", type="primary")
+    if is_restored:
+        console.submit(
+            f"restore_{identity}",
+            lambda key: console.client.jobs.restore(identity, idempotency_key=key),
+            f"Restored {plain(last['name'])}",
         )
-    st.markdown(
-        ":gray-badge[:material/delete: deleted] "
-        f":gray-badge[:material/folder: {plain(last['namespace'])}] &nbsp; "
-        "Restoring creates a new job from the version below."
-    )
+    st.markdown(":gray-badge[deleted] Restoring brings back the last version, with its history.")
     number = st.selectbox(
         "Version",
         list(versions),
@@ -43,5 +45,5 @@ def deleted_job_page(console: Console, identity: str) -> None:
     )
     document = portable_document(versions[number]["config"])
     st.code(write_yaml(document), language="yaml", wrap_lines=True)
-    if restore:
+    if is_copied:
         console.go("editor", restore=identity, version=str(number))

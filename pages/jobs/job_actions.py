@@ -10,6 +10,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.table import Item, Result, report_result
 from app.console.widgets.format import plain
 from app.console.widgets.layout import more_menu
 from app.console.widgets.live import showing_errors
@@ -18,6 +19,7 @@ from app.console.widgets.run_inputs import changed_inputs
 from engine.model.jobs.job import TEMPLATE_TAG
 from engine.timing.parse import MANUALLY, is_reboot
 from pages.jobs.definition import is_editor_open, open_editor, protocol_of
+from pages.jobs.deleted_jobs import DELETION_EFFECT, restore_jobs
 from pages.jobs.job_template import template_dialog
 from pages.work.repair import RepairDraft, repair_form
 from pages.work.run_work import offer_repair, repair_job_button
@@ -136,10 +138,7 @@ def _run_dialog(console: Console, job: types.Job, drafts: dict[str, RepairDraft]
 @st.dialog("Delete this job?")
 def _confirm_delete(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    st.caption(
-        "The job stops running and its open runs are cancelled. Its page keeps its history, and "
-        "you can restore it there."
-    )
+    st.caption(DELETION_EFFECT)
 
     def delete(key: str) -> object:
         if _kind_of(job) == "job":
@@ -150,7 +149,10 @@ def _confirm_delete(console: Console, job: types.Job) -> None:
         return console.client.workflows.delete(job["id"], idempotency_key=key)
 
     is_clicked = st.button("Delete", type="primary", key="really_delete")
-    if is_clicked and console.carry_out(f"delete_{job['id']}", delete, "Job deleted") is not None:
+    if is_clicked and console.carry_out(f"delete_{job['id']}", delete) is not None:
+        undo = partial(restore_jobs, console, [Item(job["id"], job["name"])])
+        may_undo = console.may("job:create", job["namespace"])
+        report_result("jobs", Result(f"Deleted {job['name']}", undo=undo if may_undo else None))
         console.go("jobs")
 
 

@@ -9,6 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.units import milliseconds
+from app.client.errors import ApiError
 from app.client.job_targets import host_of
 from app.console.session import Console
 from app.console.table import (
@@ -28,14 +29,22 @@ from app.console.table import (
 from app.console.widgets.format import clock, health_label
 from app.console.widgets.target import MAIN_TYPES
 from pages.jobs.definition import protocol_of
-from pages.jobs.notices import notice_badges, read_notices
+from pages.jobs.notices import notice_badges, notice_link, read_notices
 from pages.jobs.periods import after_upstream
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+TROUBLE_FIRST: Final = "health"
+"""The API's name for the order that lists failing jobs first."""
 RECENT_RUNS: Final = 20
 PURPOSE_MAX: Final = 200
+SAID_BY_HEALTH: Final = {
+    "failing": ("incident",),
+    "missed": ("incident",),
+    "waiting for approval": ("approval", "review"),
+}
+"""The kinds of notice that a state of health implies."""
 SWITCH_ON: Final = "Switch on"
 SWITCH_OFF: Final = "Switch off"
 """The labels of the actions that a job's switch starts."""
@@ -48,24 +57,36 @@ class JobList:
         self._console = console
         self._filters = filters | {"namespace": console.namespace or None}
         self._notices: defaultdict[str, list[types.Notice]] = defaultdict(list)
+        self.health_counts: dict[str, int] | None = None
 
     def fetch(self, page: PageRequest) -> Rows[types.ListedJob]:
         """Request one page of jobs, and the notices of those that are shown."""
         query = self._filters | page.query | {"recent": RECENT_RUNS if page.is_shown else 0}
-        # The SDK's method cannot start at a cursor.
-        listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
+        listed = self._request({"sort": TROUBLE_FIRST, "summary": page.is_shown} | query)
+        self.health_counts = listed.get("health_counts")
         job_ids = [job["id"] for job in listed["jobs"]]
         if job_ids and page.is_shown and self._console.may("execution:read"):
             for notice in read_notices(self._console, job_ids)["notices"]:
                 self._notices[notice["job_id"]].append(notice)
         return Rows(listed["jobs"], listed["total"], listed["next_cursor"])
 
+    def _request(self, query: dict[str, Any]) -> types.Jobs:
+        # The SDK's method cannot start at a cursor.
+        try:
+            listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
+        except ApiError as error:
+            is_about_sort = any(detail.get("field") == "sort" for detail in error.details)
+            if not is_about_sort or query["sort"] == "name":
+                raise
+            return self._request(query | {"sort": "name"})  # older nodes cannot sort by health
+        return listed
+
     def columns(self) -> list[Column[types.ListedJob]]:
         """Return the columns, without the switch."""
         zone_of = self._console.zone_of
         return [
             Column("Job", _name, sort="name"),
-            Column("Health", self._health),
+            Column("Health", self._health, sort=TROUBLE_FIRST),
             Column("Recent runs", _recent_runs, is_minor=True),
             Column(
                 "Last run",
@@ -74,18 +95,31 @@ class JobList:
                 is_minor=True,
             ),
             Column("Schedule", _schedule, style="prose", is_minor=True),
-            Column("Next run", lambda job: when(job["next_run"], zone_of(job)), sort="next_run"),
+            Column(
+                "Next run",
+                lambda job: when(job["next_run"], zone_of(job), is_relative=False),
+                sort="next_run",
+                is_minor=True,
+            ),
         ]
 
     def _health(self, job: types.ListedJob) -> Cell:
-        """Return the health and the notices, above a pause, which a failure would hide."""
+        """Return the health and the notices, and then a pause, which a failure would hide."""
         label = health_label(job) or ("enabled" if job["enabled"] else "disabled")
-        badges = [badge(label), *notice_badges(self._notices[job["id"]])]
+        # The health already says that there is an incident or an approval, so it links to them.
+        notices = self._notices[job["id"]]
+        kinds = SAID_BY_HEALTH.get(label, ())
+        same = next((notice for notice in notices if notice["kind"] in kinds), None)
+        others = [notice for notice in notices if notice["kind"] not in (*kinds, "recommendation")]
+        badges = [badge(label, link=same and notice_link(same)), *notice_badges(others)]
         pause = job.get("paused")
         if not pause:
             return badges
-        end = clock(pause["until"], self._console.zone_of(job)) if pause["until"] else "resumed"
-        return lines(badges, f"Paused until {end}")
+        end = "resumed"
+        if pause["until"]:
+            end = clock(pause["until"], self._console.zone_of(job))
+        paused = badge("paused", tooltip=f"Paused until {end}")
+        return [paused, *badges[1:]] if label == "paused" else [*badges, paused]
 
 
 def identify_job(job: types.ListedJob) -> Item:
@@ -100,8 +134,10 @@ def enabled_switch(job: types.ListedJob) -> Cell:
 
 
 def _name(job: types.ListedJob) -> Cell:
-    name = text(job["name"], Link("job", {"id": job["id"]}))
-    return lines(name, " · ".join(filter(None, (job["namespace"], host_of(job), _purpose(job)))))
+    name = text(
+        job["name"], Link("job", {"id": job["id"]}), tooltip=f"{job['name']}\n{_purpose(job)}"
+    )
+    return lines(name, " · ".join(filter(None, (job["namespace"], host_of(job)))))
 
 
 def _purpose(job: Mapping[str, Any]) -> str:
@@ -119,7 +155,7 @@ def _purpose(job: Mapping[str, Any]) -> str:
 
 
 def _recent_runs(job: types.ListedJob) -> Cell:
-    """Return a bar for each recent run, above their success rate and median duration."""
+    """Return a bar for each recent run. The tooltip has their success rate and median duration."""
     runs = job.get("recent_runs", [])
     if not runs:
         return None
@@ -130,7 +166,7 @@ def _recent_runs(job: types.ListedJob) -> Cell:
         for run, duration in zip(runs, durations, strict=True)
     ]
     label = f"{succeeded} of the last {len(runs)} runs succeeded. The median duration is {usual}."
-    return lines(bars(label, values, RECENT_RUNS), f"{succeeded / len(runs):.0%} · {usual}")
+    return bars(label, values, RECENT_RUNS)
 
 
 def _last_run(job: types.ListedJob) -> str | None:
@@ -142,5 +178,5 @@ def _last_run(job: types.ListedJob) -> str | None:
 def _schedule(job: types.ListedJob) -> Cell:
     description = (job.get("words") or job["schedule"]).replace(f", {job['timezone']}", "", 1)
     if job.get("follows_upstream"):
-        return lines(after_upstream(job), f"{description} · {job['timezone']}")
-    return lines(description, f"{job['schedule']} · {job['timezone']}")
+        return text(after_upstream(job), tooltip=f"{description} · {job['timezone']}")
+    return text(description, tooltip=f"{description}\n{job['schedule']} · {job['timezone']}")

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.console.session import Console
+from app.console.table import static_table
 from app.console.widgets.format import fire_times, manual_link, plain
 from app.console.widgets.layout import section
-from engine.core.english import counted
 from pages.jobs.definition import editable_fields
 from pages.jobs.plans import show_plan
 
@@ -41,9 +40,8 @@ def show_schedule_preview(
         effect = preview.get("effect")
         if effect and (effect["removed"] or effect["added"]):
             st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
-        table = pd.DataFrame(fire_times(preview["next"], timing["timezone"], console.zone))
-        alt_text = f"The next {counted(len(table), 'scheduled time')}"
-        st.dataframe(table, hide_index=True, key="editor_next", alt=alt_text)
+        times = fire_times(preview["next"], timing["timezone"], console.zone)
+        static_table(times, key="editor_next", noun="scheduled time")
         if preview["clock_change"]:
             st.caption(f":material/schedule: {preview['clock_change']['words']}")
 

@@ -12,7 +12,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import clock, display_now, short_day
+from app.console.widgets.format import display_now, exact_time, short_day
 from app.console.widgets.live import showing_errors
 from pages.files.file_card import ResultFile
 from pages.files.results import STYLE, show_results
@@ -111,7 +111,9 @@ def result_labels(results: Sequence[types.JobResult], zone: str) -> dict[str, st
         day = date.fromisoformat(result["date"])
         label = short_day(day) + (f" {day.year}" if (today - day).days > RECENT_DAYS else "")
         if runs_per_day[result["date"]] > 1:
-            label += f", {clock(result['fire_time'], zone).partition(' ')[2].removesuffix(':00')}"
+            label += (
+                f", {exact_time(result['fire_time'], zone).partition(' ')[2].removesuffix(':00')}"
+            )
         seen[label] += 1
         if seen[label] > 1:  # a select box tells its options apart by their labels
             label += f" ({seen[label]})"

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
 from app.console.session import Console
-from app.console.widgets.format import clock
+from app.console.widgets.format import exact_time
 from pages.jobs.shown_job import ShownJob
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class RecentRuns:
 
     def date_of(self, run: types.Execution) -> str:
         """Return the date of a run's work, as YYYY-MM-DD."""
-        return run.get("date") or clock(run["scheduled_time"], self.zone).partition(" ")[0]
+        return run.get("date") or exact_time(run["scheduled_time"], self.zone).partition(" ")[0]
 
 
 def run_order(run: types.Execution) -> tuple[datetime, datetime]:

@@ -1,4 +1,4 @@
-"""Console page for notification channels."""
+"""Console tab for notification channels."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
@@ -19,11 +19,8 @@ from pages.notifications.resource_list import resource_list
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Channels",
-    ":material/send:",
-    -19,
-    "Settings",
     needs="channel:read",
     keywords="alerts notifications email mail slack teams pagerduty webhook",
     kinds=("channel",),
@@ -31,7 +28,7 @@ PAGE = Page(
 
 
 def render(console: Console) -> None:
-    with header("Channels", "where notifications are sent"):
+    with header("Alerts", "where notifications are sent"):
         new_resource_button(console, "channel", "New channel", channel_form, is_primary=True)
     channels = console.client.channels.list(namespace=console.namespace or None)
     if not channels:

@@ -1,11 +1,11 @@
-"""Console page for on-call schedules."""
+"""Console tab for on-call schedules."""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
@@ -16,15 +16,11 @@ from pages.notifications.resource_list import resource_list, show_and_save
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "On-call",
-    ":material/support_agent:",
-    -17,
-    "Settings",
     needs="rota:read",
     keywords="on call schedule rotation rota shift pager",
     kinds=("rota",),
-    tab_once_used=("rota",),
 )
 _FIELDS: Final[dict[str, dict[str, Any]]] = {
     "channels": {"x-label": "Channels, in the order of their shifts"},
@@ -36,7 +32,7 @@ _FIELDS: Final[dict[str, dict[str, Any]]] = {
 
 
 def render(console: Console) -> None:
-    with header("On-call schedules", "an alert rule notifies a schedule by naming it as @NAME"):
+    with header("Alerts", "an alert rule notifies a schedule by naming it as @NAME"):
         new_resource_button(console, "rota", "New schedule", _schedule_form, is_primary=True)
     schedules = console.client.rotas.list(namespace=console.namespace or None)
     if not schedules:

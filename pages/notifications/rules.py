@@ -1,4 +1,4 @@
-"""Console page for alert rules."""
+"""Console tab for alert rules."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button, ref_of
@@ -15,11 +15,8 @@ from pages.notifications.resource_list import resource_list, show_and_save
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Rules",
-    ":material/rule:",
-    -18,
-    "Settings",
     needs="rule:read",
     keywords="alert rules routing deadline escalation reminder quiet hours",
     kinds=("rule",),
@@ -53,7 +50,7 @@ _FIELDS: Final[dict[str, dict[str, Any]]] = {
 
 
 def render(console: Console) -> None:
-    with header("Alert rules", "which problems are sent to which channels"):
+    with header("Alerts", "which problems are sent to which channels"):
         new_resource_button(console, "rule", "New rule", _rule_form, is_primary=True)
     rules = console.client.rules.list(namespace=console.namespace or None)
     if not rules:

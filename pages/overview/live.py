@@ -1,4 +1,4 @@
-"""Console page that shows cluster events as they happen, newest first."""
+"""The live view of Runs: cluster events as they happen, newest first."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from app.client.errors import Unreachable
-from app.console.page import Page
 from app.console.session import Console
 from app.console.table import (
     Column,
@@ -19,14 +18,15 @@ from app.console.table import (
     text,
 )
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock
-from app.console.widgets.layout import empty_state, header, unreachable
+from app.console.widgets.format import time_of_day
+from app.console.widgets.layout import empty_state, unreachable
 from engine.core.english import counted
 
 if TYPE_CHECKING:
+    from streamlit.delta_generator import DeltaGenerator
+
     from app.sdk.chronos_client import types
 
-PAGE = Page("Live", ":material/bolt:", 4, "Runs")
 SHOWN: Final = 200
 PACE_S: Final = 1.0
 HEARTBEAT: Final = "15s"
@@ -69,11 +69,12 @@ class Feed:
         self.events = (page["events"] + self.events)[:SHOWN]
 
 
-def render(console: Console) -> None:
-    with header("Live", f"events as they happen, newest first · times in {console.zone}"):
-        clear = st.button("Clear", icon=":material/mop:")
+def live_events(console: Console, controls: DeltaGenerator) -> None:
+    """Show the feed, and add its filters to the page's row of controls."""
+    with controls:
+        filters = _filters(console)
         paused = st.toggle("Pause", key="live_pause", bind="query-params")
-    filters = _filters(console)
+        clear = st.button("Clear", type="tertiary")
     feed: Feed | None = st.session_state.get(FEED)
     if feed is None or feed.filters != filters:
         feed = st.session_state[FEED] = Feed(filters)
@@ -84,22 +85,23 @@ def render(console: Console) -> None:
 
 
 def _filters(console: Console) -> dict[str, Any]:
-    with st.container(horizontal=True, vertical_alignment="bottom", key="filters_live"):
-        search = st.text_input(
-            "Search",
-            key="live_q",
-            bind="query-params",
-            placeholder="job, error or node",
-            width=200,
-        )
-        kinds = st.multiselect(
-            "Event type",
-            list(KINDS),
-            key="live_kind",
-            bind="query-params",
-            placeholder="any",
-            width=360,
-        )
+    search = st.text_input(
+        "Search",
+        key="live_q",
+        bind="query-params",
+        placeholder="Search jobs, errors and nodes",
+        label_visibility="collapsed",
+        width=260,
+    )
+    kinds = st.multiselect(
+        "Event type",
+        list(KINDS),
+        key="live_kind",
+        bind="query-params",
+        placeholder="Any event type",
+        label_visibility="collapsed",
+        width=320,
+    )
     return {
         "kind": ",".join(KINDS[kind] for kind in kinds) or None,
         "namespace": console.namespace or None,
@@ -145,7 +147,7 @@ def _link(event: types.EventDocument) -> Link | None:
 
 def _table(console: Console, feed: Feed) -> None:
     columns: list[Column[types.EventDocument]] = [
-        Column("Time", lambda row: clock(row["at"], console.zone)[11:]),
+        Column("Time", lambda row: time_of_day(row["at"], console.zone)),
         Column("Event", lambda row: text(row["kind"].replace("_", " "), _link(row))),
         Column("Job", lambda row: row["job_name"] or row["job_id"]),
         Column("Namespace", itemgetter("namespace"), is_minor=True),

@@ -1,4 +1,4 @@
-"""Console page for viewing, creating and ending pauses of jobs."""
+"""The list of pauses and the form that adds one, which Jobs shows with the paused jobs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.console.page import Page
 from app.console.session import Console
 from app.console.table import (
     Action,
@@ -26,7 +25,7 @@ from app.console.table import (
     when,
 )
 from app.console.widgets.groups import group_choice, job_choice
-from app.console.widgets.layout import header, section
+from app.console.widgets.layout import section
 from app.console.widgets.live import live
 from app.console.widgets.moments import moment_field
 from app.console.widgets.pauses import (
@@ -40,22 +39,19 @@ from app.console.widgets.pauses import (
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
-    "Pauses", ":material/pause_circle:", 2, "Jobs", keywords="freeze blackout maintenance hold"
-)
 SCOPES: Final = {"job": "Job", "tag": "Tag", "namespace": "Namespace", "all": "All jobs"}
 COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 
 
-def render(console: Console) -> None:
-    with header("Pauses", console.times):
-        past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    left, right = st.columns([5, 2])
-    with left:
+def show_pauses(console: Console) -> None:
+    """Show the active and planned pauses, with the controls that add and end them."""
+    with section("Pauses", key="pauses"):
+        with st.container(horizontal=True, vertical_alignment="center"):
+            if console.may("pause:create"):
+                with st.popover("Pause jobs", key="pause_form"), st.container(width=320):
+                    _form(console)
+            past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
         live("pauses_live", partial(_table, console, past=past), events={"kind": "paused,resumed"})
-    if console.may("pause:create"):
-        with right:
-            _form(console)
 
 
 def _can_affect(pause: types.Pause, namespace: str) -> bool:
@@ -93,7 +89,6 @@ def _table(console: Console, *, past: bool) -> None:
         filters=past,
         empty="Nothing is paused. A pause skips the scheduled runs of a job, a tag or a namespace.",
         page_size=100,
-        is_main=True,
     )
 
 
@@ -110,24 +105,23 @@ def _end(console: Console, items: list[Item]) -> Result | None:
 
 
 def _form(console: Console) -> None:
-    with section("Pause jobs", key="pause_form"):
-        kind = st.selectbox("Scope", list(SCOPES), format_func=SCOPES.__getitem__, key="pause_kind")
-        value = _scope_input(console, kind)
-        start = moment_field("From", console.zone, key="pause_from")
-        document = length_and_note("pause", console.zone)
-        bounds = {"from": start} if start else {}
-        if kind == "tag" and console.namespace:
-            bounds["namespace"] = console.namespace
-            st.caption(f"Only jobs in the namespace `{console.namespace}` are paused.")
-        is_clicked = st.button(
-            pause_label(document, console.zone),
-            type="primary",
-            icon=":material/pause:",
-            disabled=start is None or document is None or not value,
-            key="pause_create",
-        )
-        if is_clicked and document is not None:
-            pause_jobs(console, {"scope": value, **bounds, **document})
+    kind = st.selectbox("Scope", list(SCOPES), format_func=SCOPES.__getitem__, key="pause_kind")
+    value = _scope_input(console, kind)
+    start = moment_field("From", console.zone, key="pause_from")
+    document = length_and_note("pause", console.zone)
+    bounds = {"from": start} if start else {}
+    if kind == "tag" and console.namespace:
+        bounds["namespace"] = console.namespace
+        st.caption(f"Only jobs in the namespace `{console.namespace}` are paused.")
+    is_clicked = st.button(
+        pause_label(document, console.zone),
+        type="primary",
+        icon=":material/pause:",
+        disabled=start is None or document is None or not value,
+        key="pause_create",
+    )
+    if is_clicked and document is not None:
+        pause_jobs(console, {"scope": value, **bounds, **document})
 
 
 def _scope_input(console: Console, kind: str) -> str:

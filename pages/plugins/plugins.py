@@ -1,51 +1,42 @@
-"""Console page for user-supplied plugins: their hooks, latency and errors."""
+"""Console tab for user-supplied plugins: their hooks, latency and errors."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
-from app.console.table import Column
+from app.console.table import Column, by_column, static_table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.states import select_status
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Plugins",
-    ":material/extension:",
-    2,
-    "Marketplace",
     needs="plugin:read",
     keywords="webassembly wasm extension hook rust go transform validate custom metrics",
     kinds=("plugin",),
-    tab_once_used=("plugin",),
 )
 STATES: Final = {"on": "green", "not ready": "blue", "resting": "red", "off": "gray"}
 LABELS: Final = {"on": "enabled", "resting": "suspended", "off": "disabled"}
-NUMBERS: Final = {
-    "calls": st.column_config.NumberColumn("calls", format="localized"),
-    "faults": st.column_config.NumberColumn("errors", format="localized"),
-    "mean_us": st.column_config.NumberColumn("mean", format="%d µs"),
-    "p99_us": st.column_config.NumberColumn("99th percentile", format="%d µs"),
-    "most_us": st.column_config.NumberColumn("maximum", format="%d µs"),
-    "instructions": st.column_config.NumberColumn("instructions", format="localized"),
-}
+COUNTS: Final = {"calls": "calls", "faults": "errors", "instructions": "instructions"}
+LATENCIES: Final = {"mean_us": "mean", "p99_us": "99th percentile", "most_us": "maximum"}
+"""The fields of a hook's costs, and the titles of their columns."""
 
 
 def render(console: Console) -> None:
     data = console.client.plugins.list_states()
-    with header("Plugins", "modules that validate jobs and transform their requests and responses"):
+    with header(
+        "Integrations", "modules that validate jobs and transform their requests and responses"
+    ):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         if console.may("plugin:create"):
@@ -66,11 +57,12 @@ def render(console: Console) -> None:
         with section(
             "Python extensions", "installed packages that extend this node", key="installed"
         ):
-            st.dataframe(
-                pd.DataFrame(data["installed"]),
-                hide_index=True,
-                alt=f"{counted(len(data['installed']), 'extension')} added by Python packages",
-            )
+            rows = [
+                (row["name"], row["adds"], row["package"], row["version"])
+                for row in data["installed"]
+            ]
+            values = by_column(["name", "adds", "package", "version"], rows)
+            static_table(values, key="extensions", noun="extension")
 
 
 def _plugins(console: Console, plugins: list[types.PluginState]) -> None:
@@ -126,12 +118,13 @@ def _plugin_details(console: Console, plugin: types.PluginState) -> None:
         error_time = clock(plugin["fault_at"], console.zone)
         st.markdown(f":red[{plain(plugin['fault'])}]  \nlatest error, at {error_time}")
     if plugin["calls"]:
-        table = pd.DataFrame(
-            [{"when": HOOKS.get(hook, hook), **cost} for hook, cost in plugin["calls"].items()]
-        )
-        order = ["when", *NUMBERS]
-        alt = "The latency of each of the plugin's hooks"
-        st.dataframe(table, hide_index=True, column_order=order, column_config=NUMBERS, alt=alt)
+        costs: list[Any] = [*plugin["calls"].values()]
+        values = {"when": [HOOKS.get(hook, hook) for hook in plugin["calls"]]}
+        for name, title in COUNTS.items():
+            values[title] = [f"{cost[name]:,.0f}" for cost in costs]
+        for name, title in LATENCIES.items():
+            values[title] = [f"{cost[name]:,.0f} µs" for cost in costs]
+        static_table(values, key="plugin_calls", noun="hook")
         st.caption(f"Peak memory use since the nodes started: {plugin['memory'] / 2**20:.1f} MiB.")
     else:
         st.caption("The plugin has not been called since the nodes started.")
@@ -181,7 +174,7 @@ def _upload(console: Console, existing_name: str = "", version: int = 0) -> None
     with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")
     if saved is not None:
-        console.go("plugins", plugin=saved["name"])
+        console.go("integrations", tab="plugins", plugin=saved["name"])
 
 
 def _format_micros(took_us: int) -> str:

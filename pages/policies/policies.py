@@ -2,17 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.page import Page
+from app.console.page import Page, Tab
 from app.console.saving import save_resource
 from app.console.session import Console, show_failure
-from app.console.table import Column, Link, lines, table, text, when
+from app.console.table import (
+    Cell,
+    Column,
+    Link,
+    badge,
+    lines,
+    static_table,
+    table,
+    text,
+    when,
+)
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import confirm_button, empty_state, header, section
@@ -27,12 +36,15 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Policies",
     ":material/rule:",
-    6,
+    7,
     "Settings",
+    tabs=("policies.policies", "compliance.compliance"),
+)
+TAB = Tab(
+    "Policies",
     needs="policy:read",
     kinds=("policy", "exception"),
     keywords="rules compliance guardrails exceptions deny https naming change freeze",
-    tab_once_used=("policy",),
 )
 TEXT: Final = "policy_text"
 CHOSEN: Final = "policy"
@@ -90,28 +102,19 @@ def _policy_count(policies: list[types.Policy]) -> str:
 
 def _table(policies: list[types.Policy]) -> None:
     with section("Policies", _policy_count(policies), key="policies"):
-        table = pd.DataFrame(
-            {
-                "policy": [policy["name"] or policy["id"] for policy in policies],
-                "applies to": [policy["type"] for policy in policies],
-                "action": [
-                    [policy["action"] if policy["enabled"] else "off"] for policy in policies
-                ],
-                "rules": [len(policy["rules"]) for policy in policies],
-                "changed by": [policy["updated_by"] for policy in policies],
-            }
-        )
-        st.dataframe(
-            table,
-            hide_index=True,
-            key="policies_table",
-            alt=f"{_policy_count(policies)}, with the type and action of each",
-            column_config={
-                "action": st.column_config.MultiselectColumn(
-                    options=[*_ACTIONS, "off"], color=[*_ACTIONS.values(), "gray"]
-                )
-            },
-        )
+        values: dict[str, Sequence[Cell]] = {
+            "policy": [policy["name"] or policy["id"] for policy in policies],
+            "applies to": [policy["type"] for policy in policies],
+            "action": [
+                badge(policy["action"], _ACTIONS.get(policy["action"], "gray"))
+                if policy["enabled"]
+                else badge("off")
+                for policy in policies
+            ],
+            "rules": [len(policy["rules"]) for policy in policies],
+            "changed by": [policy["updated_by"] for policy in policies],
+        }
+        static_table(values, key="policies_table", noun="policy")
 
 
 def _editor(

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, Literal
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.table import Column, Link, table, text, when
+from app.console.table import Cell, Column, Link, static_table, table, text, when
 from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import confirm_button, empty_state, header, section
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Quotas",
     ":material/speed:",
-    4,
+    6,
     "Settings",
     kinds=("namespace", "semaphore"),
     needs="namespace:read",
@@ -72,53 +72,36 @@ def render(console: Console) -> None:
 
 def _table(namespaces: list[types.NamespaceUse]) -> None:
     with section("Usage", counted(len(namespaces), "namespace"), key="namespaces_used"):
-        table = pd.DataFrame(
-            {
-                "name": [namespace["name"] for namespace in namespaces],
-                "fullest": [_highest_quota_use(namespace) for namespace in namespaces],
-                **{
-                    title[0].lower() + title[1:]: [
-                        _used(namespace, quota) for namespace in namespaces
-                    ]
-                    for quota, (_, title) in QUOTAS.items()
-                },
-                "waiting": [namespace["waiting"] for namespace in namespaces],
-                "owner": [namespace["owner"] for namespace in namespaces],
-                "weight": [namespace["weight"] for namespace in namespaces],
-            }
-        )
-        filled_columns = [
-            name for name in table if not (table[name].isna() | table[name].eq("")).all()
-        ]
-        st.dataframe(
-            table[filled_columns],
-            hide_index=True,
-            key="namespaces_table",
-            alt=f"{counted(len(namespaces), 'namespace')} with their quota usage",
-            column_config={
-                "fullest": st.column_config.ProgressColumn(
-                    "highest quota usage", format="percent", min_value=0.0, max_value=1.0
-                ),
-                "waiting": st.column_config.NumberColumn(
-                    help="The number of runs that are waiting for a quota or a semaphore."
-                ),
-                "weight": st.column_config.NumberColumn(
-                    help=(
-                        "The namespace's share of dispatch capacity, relative to others, "
-                        "when there is not enough for all."
-                    )
-                ),
+        values: dict[str, Sequence[Cell]] = {
+            "name": [namespace["name"] for namespace in namespaces],
+            "highest quota usage": [_highest_quota_use(namespace) for namespace in namespaces],
+            **{
+                title[0].lower() + title[1:]: [_used(namespace, quota) for namespace in namespaces]
+                for quota, (_, title) in QUOTAS.items()
             },
+            "waiting": [namespace["waiting"] for namespace in namespaces],
+            "owner": [namespace["owner"] for namespace in namespaces],
+            "weight": [namespace["weight"] for namespace in namespaces],
+        }
+        filled = {
+            title: cells
+            for title, cells in values.items()
+            if any(cell not in (None, "") for cell in cells)
+        }
+        static_table(filled, key="namespaces_table", noun="namespace")
+        st.caption(
+            "Waiting runs wait for a quota or a semaphore. "
+            "When capacity is short, each namespace gets a share in proportion to its weight."
         )
 
 
-def _highest_quota_use(namespace: types.NamespaceUse) -> float | None:
-    """Return the used fraction of the namespace's quota that is closest to its limit."""
+def _highest_quota_use(namespace: types.NamespaceUse) -> str:
+    """Return the used percentage of the namespace's quota that is closest to its limit."""
     shares = [
         (namespace[QUOTAS[name][0]] or 0) / most if most else 1.0
         for name, most in namespace["quotas"].items()
     ]
-    return min(1.0, max(shares)) if shares else None
+    return f"{min(1.0, max(shares)):.0%}" if shares else ""
 
 
 def _used(namespace: types.NamespaceUse, quota: str) -> str:

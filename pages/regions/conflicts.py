@@ -1,4 +1,4 @@
-"""Console page that compares and resolves concurrent edits from different regions."""
+"""Console tab that compares and resolves concurrent edits from different regions."""
 
 from __future__ import annotations
 
@@ -7,12 +7,11 @@ from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal
 
-import pandas as pd
 import streamlit as st
 
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
-from app.console.table import Column, when
+from app.console.table import Column, by_column, static_table, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, section
@@ -23,14 +22,10 @@ from engine.model.expressions.expression import as_text
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Conflicts",
-    ":material/call_merge:",
-    -36,
-    "Settings",
     needs="admin:cluster",
     keywords="regions merge versions edited at once federation resolve",
-    tab_once_used=("region",),
 )
 STATES: Final = {"open": "red", "settled": "gray", "decided": "green"}
 LABELS: Final = {"settled": "resolved automatically", "decided": "resolved by a user"}
@@ -39,7 +34,7 @@ SHOWN: Final = 200
 
 def render(console: Console) -> None:
     response = console.client.regions.conflicts(limit=SHOWN)
-    with header("Conflicts", f"concurrent edits in different regions · {console.times}"):
+    with header("Regions", f"concurrent edits in different regions · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
     _sync_errors(response["faults"])
@@ -74,11 +69,8 @@ def render(console: Console) -> None:
 def _sync_errors(errors: Mapping[str, str]) -> None:
     if errors:
         with st.expander(f"{counted(len(errors), 'resource')} out of sync between regions"):
-            st.dataframe(
-                pd.DataFrame({"resource": [*errors], "reason": [*errors.values()]}),
-                hide_index=True,
-                alt="The resources that are out of sync between regions, and why",
-            )
+            values = by_column(["resource", "reason"], [*errors.items()])
+            static_table(values, key="sync_errors", noun="resource", wrapped=("reason",))
 
 
 def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
@@ -94,16 +86,11 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
             st.markdown("Both versions are now identical.")
         else:
             rows = {
+                "field": [field["field"] for field in conflict["fields"]],
                 "current": [as_text(field["present"]) for field in conflict["fields"]],
                 edit: [as_text(field["edit"]) for field in conflict["fields"]],
             }
-            st.dataframe(
-                pd.DataFrame(rows, index=[field["field"] for field in conflict["fields"]]),
-                alt=(
-                    f"The fields of {ref} that differ, with their current values and those "
-                    "of the overwritten edit"
-                ),
-            )
+            static_table(rows, key="conflict_fields", noun="field", wrapped=("current", edit))
         keep, take, _ = st.columns([1, 1, 2])
         with keep:
             _button(console, conflict, "Keep current version", "present")

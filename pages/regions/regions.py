@@ -6,14 +6,24 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page, Tab
 from app.console.panel import panel
 from app.console.session import Console, show_error
-from app.console.table import Column, Link, PageRequest, Rows, lines, table, text
+from app.console.table import (
+    Cell,
+    Column,
+    Link,
+    PageRequest,
+    Rows,
+    badge,
+    lines,
+    static_table,
+    table,
+    text,
+)
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, header, section, unreachable
 from app.console.widgets.resource_form import new_resource_button
@@ -160,37 +170,22 @@ def _status_text(console: Console, region: types.RegionStatus) -> str:
 
 def _table(console: Console, regions: Sequence[types.RegionStatus]) -> None:
     suffixes = {region["region"]: " (this one)" if region["is_own"] else "" for region in regions}
-    table = pd.DataFrame(
-        {
-            "state": [[_state(region)] for region in regions],
-            "region": [region["region"] + suffixes[region["region"]] for region in regions],
-            "country": [region["country"] for region in regions],
-            "jobs": [region["jobs"] for region in regions],
-            "load": [
-                None if region["load"] is None else region["load"] / 100 for region in regions
-            ],
-            "capacity": [region["capacity"] for region in regions],
-            "last seen": [
-                "–" if region["is_own"] else clock(region["heard_at"], console.zone)
-                for region in regions
-            ],
-            "connection error": [region["why"] for region in regions],
-        }
-    )
-    st.dataframe(
-        table,
-        key="regions_table",
-        hide_index=True,
-        row_height=36,
-        placeholder="–",
-        alt=f"{counted(len(regions), 'region')} with their state, jobs and load",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(STATES), color=list(STATES.values())
-            ),
-            "load": st.column_config.NumberColumn(format="percent"),
-        },
-    )
+    values: dict[str, Sequence[Cell]] = {
+        "state": [badge(_state(region), STATES[_state(region)]) for region in regions],
+        "region": [region["region"] + suffixes[region["region"]] for region in regions],
+        "country": [region["country"] for region in regions],
+        "jobs": [region["jobs"] for region in regions],
+        "load": [
+            None if region["load"] is None else f"{region['load']:.0f}%" for region in regions
+        ],
+        "capacity": [region["capacity"] for region in regions],
+        "last seen": [
+            "–" if region["is_own"] else clock(region["heard_at"], console.zone)
+            for region in regions
+        ],
+        "connection error": [region["why"] for region in regions],
+    }
+    static_table(values, key="regions_table", noun="region", wrapped=("connection error",))
 
 
 def _jobs(console: Console, regions: Sequence[str]) -> None:

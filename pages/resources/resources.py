@@ -70,19 +70,25 @@ def _list(
         "New", type="primary", icon=":material/add:"
     ):
         console.go("resources", new=name)
-    dedicated_page = next(
-        (candidate for candidate in find_pages() if name in candidate.page.kinds), None
-    )
     with st.container(horizontal=True, vertical_alignment="center"):
         st.caption(plain(describe_kind(kind)), width="stretch")
-        if dedicated_page:
-            console.link(f"Open the {dedicated_page.page.title} page", dedicated_page.path)
+        _link_to_dedicated_page(console, name)
     _table(console, kind)
     if unknown:
         summary = ", ".join(
             f"{plain(unknown_kind['name'])} ({unknown_kind['total']})" for unknown_kind in unknown
         )
         st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
+
+
+def _link_to_dedicated_page(console: Console, kind: str) -> None:
+    """Show a link to the page or tab that covers a kind, if there is one."""
+    for entry in find_pages():
+        for part in entry.tabs or (entry,):
+            if kind in part.page.kinds:
+                params = {"tab": part.path} if entry.tabs else {}
+                console.link(f"Open the {part.page.title} page", entry.path, **params)
+                return
 
 
 def _select_kind(console: Console, kinds: Iterable[types.ResourceKind]) -> types.ResourceKind:

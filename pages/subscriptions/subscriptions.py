@@ -1,46 +1,41 @@
-"""Console page for event subscriptions and the events that could not be delivered."""
+"""Console tab for event subscriptions and the events that could not be delivered."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console, show_error
-from app.console.table import Column, when
+from app.console.table import Cell, Column, static_table, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.moments import moment_field
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page(
+TAB = Tab(
     "Subscriptions",
-    ":material/outbound:",
-    62,
-    "Settings",
     needs="subscription:read",
     keywords="events webhooks publish subscribe mesh deliver replay kafka nats dead letters",
     kinds=("subscription",),
-    tab_once_used=("subscription",),
 )
 STATES: Final = {"delivered": "green", "behind": "blue", "failing": "red", "off": "gray"}
 SHOWN: Final = 100
 
 
 def render(console: Console) -> None:
-    with header("Subscriptions", f"deliver events to other programs · {console.times}"):
+    with header("Integrations", f"deliver events to other programs · {console.times}"):
         status_actions(console, "subscription", "subscription")
     specs = {
         f"{spec['namespace']}/{spec['name']}": spec
@@ -100,23 +95,15 @@ def _undelivered(console: Console, name: str) -> None:
 
 
 def _table(console: Console, lost: list[types.AbandonedEvent]) -> None:
-    table = pd.DataFrame(
-        {
-            "time": [clock(event["at"], console.zone) for event in lost],
-            "type": [event["type"] for event in lost],
-            "event ID": [event["id"] for event in lost],
-            "attempts": [event["attempts"] for event in lost],
-            "error": [event["error"] for event in lost],
-            "data": [json.dumps(event["event"].get("data"))[:200] for event in lost],
-        }
-    )
-    st.dataframe(
-        table,
-        hide_index=True,
-        key="undelivered_table",
-        row_height=36,
-        alt=f"{counted(len(lost), 'event')} that could not be delivered, the latest first",
-    )
+    values: dict[str, Sequence[Cell]] = {
+        "time": [clock(event["at"], console.zone) for event in lost],
+        "type": [event["type"] for event in lost],
+        "event ID": [event["id"] for event in lost],
+        "attempts": [event["attempts"] for event in lost],
+        "error": [event["error"] for event in lost],
+        "data": [json.dumps(event["event"].get("data"))[:200] for event in lost],
+    }
+    static_table(values, key="undelivered_table", noun="event", wrapped=("error", "data"))
 
 
 def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> None:

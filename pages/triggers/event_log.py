@@ -1,4 +1,4 @@
-"""Console page that lists the latest events of all triggers, and what each of them started."""
+"""The event log: the latest events of all triggers, and what each of them started."""
 
 from __future__ import annotations
 
@@ -6,25 +6,17 @@ from typing import Final
 
 import streamlit as st
 
-from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.layout import empty_state, header
 from engine.core.english import counted
 from pages.triggers.event_table import event_table
 
-PAGE = Page(
-    "Event log",
-    ":material/list:",
-    31,
-    "Jobs",
-    needs="trigger:read",
-    keywords="events received ignored history webhook deliveries",
-)
 SHOWN: Final = 200
 
 
-def render(console: Console) -> None:
-    with header("Event log", f"the events that triggers received · {console.times}"):
+def event_log(console: Console) -> None:
+    parent = "Triggers", lambda: console.go("triggers")
+    with header("Event log", console.times, parent=parent):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
     log = console.client.triggers.list_event_log(namespace=console.namespace or None, limit=SHOWN)

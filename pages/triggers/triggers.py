@@ -17,6 +17,7 @@ from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button, ref_of
 from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
 from engine.core.english import counted
+from pages.triggers.event_log import event_log
 from pages.triggers.event_table import event_table
 from pages.triggers.instructions import api_instructions, webhook_instructions
 from pages.triggers.trigger_form import trigger_form
@@ -39,7 +40,12 @@ PACE_S: Final = 5.0
 
 
 def render(console: Console) -> None:
+    if st.query_params.get("view") == "event_log":
+        event_log(console)
+        return
     with header("Triggers", f"start jobs when events arrive · {console.times}"):
+        if st.button("Show the event log"):
+            console.go("triggers", view="event_log")
         new_resource_button(console, "trigger", "New trigger", trigger_form, is_primary=True)
     triggers = console.client.triggers.list(namespace=console.namespace or None)
     if not triggers:

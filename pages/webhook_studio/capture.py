@@ -6,11 +6,11 @@ import json
 from base64 import b64decode
 from typing import TYPE_CHECKING, Final, Literal, cast
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
+from app.console.table import by_column, static_table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import section
@@ -73,11 +73,8 @@ def _request(console: Console, found: types.CaptureDocument, namespace: str) -> 
             key="capture_revealed",
             help="Showing credentials is recorded in the audit log.",
         )
-    st.dataframe(
-        pd.DataFrame(found["headers"], columns=["header", "value"]),
-        hide_index=True,
-        alt="The request headers, in the order received",
-    )
+    headers = by_column(["header", "value"], found["headers"])
+    static_table(headers, key="capture_headers", noun="header", wrapped=("value",))
     if found["body"] is None:
         st.code(_hex_dump(b64decode(found["body_base64"] or "")[:HEX_DUMP_BYTES]), language=None)
         st.caption(f"{found['size']:,} bytes of binary data")
@@ -238,10 +235,9 @@ def _compare(console: Console, name: str, identity: str) -> None:
         ]
         for difference in comparison["differences"]
     ]
-    st.dataframe(
-        pd.DataFrame(rows, columns=["field", "this request", "other request"]),
-        hide_index=True,
-        alt="Fields that differ",
+    titles = ["field", "this request", "other request"]
+    static_table(
+        by_column(titles, rows), key="capture_differences", noun="difference", wrapped=titles[1:]
     )
 
 

@@ -1,4 +1,4 @@
-"""Console page for request bins, which capture incoming webhook requests for inspection."""
+"""Console tab for request bins, which capture incoming webhook requests for inspection."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console
 from app.console.table import Column, Link, lines, table, text, when
 from app.console.widgets.button_keys import resource_key
@@ -22,15 +22,11 @@ from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
+TAB = Tab(
     "Request bins",
-    ":material/webhook:",
-    63,
-    "Settings",
     needs="capture:read",
     keywords="studio bins capture inspect request signature forward replay hook webhooks",
     kinds=("bin",),
-    tab_once_used=("bin",),
 )
 PACE: Final = "2s"
 SHOWN: Final = 200
@@ -39,7 +35,7 @@ SIGNED: Final = {True: "valid", False: "invalid", None: ""}
 
 
 def render(console: Console) -> None:
-    with header("Request bins", f"captured requests, exactly as received · {console.times}"):
+    with header("Integrations", f"captured requests, exactly as received · {console.times}"):
         if console.may("bin:create") and st.button(
             "New request bin", type="primary", icon=":material/add:"
         ):

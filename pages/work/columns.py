@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from app.console.session import Console
 from app.console.table import Cell, Column, Item, Link, badge, lines, table, text
-from app.console.widgets.format import clock, localize_timestamps
+from app.console.widgets.format import clock, exact_time, localize_timestamps
 
 Row = Mapping[str, Any]
 """Any document that has the fields of `WorkIdentity` and a reason."""
@@ -62,7 +62,7 @@ def _due(row: Row) -> Cell:
 
 def _is_for_another_day(row: Row) -> bool:
     """Return whether some work covers a period that began before the day of its fire time."""
-    return not clock(row["scheduled_time"], row["timezone"]).startswith(row["date"])
+    return not exact_time(row["scheduled_time"], row["timezone"]).startswith(row["date"])
 
 
 def _date(row: Row) -> Cell:

@@ -24,7 +24,7 @@ CHARTED_JOBS_MAX: Final = 100
 
 def show_host(console: Console, host: str) -> None:
     with header(host, console.times):
-        console.link("All workers", "workers")
+        console.link("All workers", "cluster", tab="workers")
     workers = console.client.list_workers()["workers"]
     if own := [worker for worker in workers if worker["labels"].get("host") == host]:
         worker_table(console, own)
@@ -102,5 +102,5 @@ def worker_table(console: Console, workers: list[types.Worker]) -> None:
 
 def _name(worker: types.Worker) -> Cell:
     labels = worker["labels"]
-    link = Link("workers", {"host": labels["host"]}) if "host" in labels else None
+    link = Link("cluster", {"tab": "workers", "host": labels["host"]}) if "host" in labels else None
     return lines(text(worker["name"], link), ", ".join(map("=".join, labels.items())))

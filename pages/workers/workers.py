@@ -1,4 +1,4 @@
-"""Console page for workers, the machines that run commands, and for their autoscalers."""
+"""Console tab for workers, the machines that run commands, and for their autoscalers."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import shlex
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.page import Page
+from app.console.page import Tab
 from app.console.session import Console, show_error
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.format import clock, manual_link, plain
@@ -16,28 +16,21 @@ from app.console.widgets.resource_form import edit_link, new_resource_button
 from engine.core.english import counted
 from pages.workers.host import show_host, worker_table
 
-PAGE = Page(
-    "Workers",
-    ":material/dns:",
-    -39,
-    "Settings",
-    needs="job:read",
-    keywords="agents machines hosts labels commands autoscalers",
-)
+TAB = Tab("Workers", needs="job:read", keywords="agents machines hosts labels commands autoscalers")
 
 
 def render(console: Console) -> None:
     if host := st.query_params.get("host"):
         show_host(console, host)
         return
-    with header("Workers", f"other machines that run command jobs · {console.times}"):
+    with header("Cluster", f"other machines that run command jobs · {console.times}"):
         new_resource_button(console, "scaler", "New autoscaler")
     _live(console)
     if autoscalers := list_autoscalers(console):
         with section("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
             name = select_autoscaler(console, autoscalers)
             with st.container(horizontal=True):
-                console.link("Show capacity plan", "capacity", scaler=name)
+                console.link("Show capacity plan", "capacity_plan", scaler=name)
                 edit_link(console, "scaler", name)
 
 

@@ -55,26 +55,23 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     expect(page.get_by_role("radio", name="Troubleshoot")).to_be_checked()
 
 
-def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
-    node: Node, console: str, page: Page
-) -> None:
-    page.goto(f"{console}/forecasts")
+def test_the_menu_and_the_settings_fit_on_one_screen(console: str, page: Page) -> None:
+    page.goto(f"{console}/rules")  # a former page
+    page.wait_for_url("**/alerts?tab=rules")
     idle(page)
-    menu, tabs = page.locator(".st-key-menu"), page.locator(".st-key-page_tabs")
-    expect(menu.get_by_role("link")).to_have_count(12)
-    expect(menu.get_by_role("link").last).to_be_in_viewport()
-    expect(page.locator(".st-key-menu_current")).to_contain_text("Insights")
-    assert page.locator(".st-key-head_Forecasts").bounding_box()["y"] < tabs.bounding_box()["y"]
+    menu, settings = page.locator(".st-key-menu"), page.locator(".st-key-settings_menu")
+    tabs = page.locator(".st-key-page_tabs")
+    expect(menu.get_by_role("link")).to_have_count(11)
+    for links in (menu, settings):
+        expect(links.get_by_role("link").last).to_be_in_viewport()
+    expect(tabs.get_by_role("link")).to_have_text(["Channels", "Rules", "On-call"])
+    assert page.locator(".st-key-head_Alerts").bounding_box()["y"] < tabs.bounding_box()["y"]
 
-    menu.get_by_role("link", name="Events").click()
-    expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Event log"])
-    node.request("POST", "/api/v1/bins", json={"name": "inbox"})
-    idle(page)
-    tabs.get_by_role("button", name="More").click()
-    page.get_by_role("link", name="Subscriptions").click()
-    expect(tabs.get_by_role("link")).to_have_text(
-        ["Triggers", "Event log", "Subscriptions", "Request bins"]
-    )
+    tabs.get_by_role("link", name="On-call").click()
+    expect(page.get_by_text("No on-call schedules yet")).to_be_visible()
+    page.wait_for_url("**/alerts?tab=on_call")
+    settings.get_by_role("link", name="Integrations").click()
+    expect(tabs.get_by_role("link")).to_have_text(["Subscriptions", "Request bins", "Plugins"])
 
 
 def test_the_chosen_namespace_follows_the_user_from_page_to_page(
@@ -110,7 +107,7 @@ def test_a_live_event_does_not_cancel_a_navigation(console: str, private_page: P
     page.goto(f"{console}/notifications")
     page.wait_for_function("window.live")
     idle(page)
-    page.evaluate(f"url => {{ ({GO_TO})(url); live.onmessage() }}", f"{console}/conflicts")
+    page.evaluate(f"url => {{ ({GO_TO})(url); live.onmessage() }}", f"{console}/again")
     idle(page)
     expect(page.locator(".st-key-head_Conflicts")).to_be_visible()
 

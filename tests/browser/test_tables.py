@@ -9,7 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import current_accessibility_violations
 from tests.kit.cluster import Node, job, wait_for
-from tests.kit.console import idle, navigate
+from tests.kit.console import choose_in_menu, idle, navigate
 
 pytestmark = pytest.mark.browser
 
@@ -73,6 +73,35 @@ def test_rows_are_sorted_selected_and_opened_by_keyboard(
     expect(page.get_by_text("3 jobs", exact=True)).to_be_visible()
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", name="key-a")).to_be_visible()
+
+
+def test_back_returns_to_the_same_page_and_row(node: Node, console: str, tab: Page) -> None:
+    page, names = tab, [f"many-{number:03}" for number in range(110)]
+    documents = [job(name, f"{node.url}/echo", schedule="@yearly") for name in names]
+    node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
+    navigate(page, f"{console}/jobs?jobs_q=many-")
+    page.get_by_role("button", name="Next page").click()
+    page.get_by_role("link", name="many-095").click()
+    expect(page.get_by_role("heading", name="many-095")).to_be_visible()
+    idle(page)
+    page.go_back()
+    expect(page.get_by_text("51–100 of 110 jobs")).to_be_visible()
+    row = page.locator("tbody tr", has_text="many-095")
+    expect(row).to_be_in_viewport()
+    expect(row).to_be_focused()
+
+
+def test_a_job_that_was_deleted_on_its_page_returns_with_undo(
+    node: Node, console: str, tab: Page
+) -> None:
+    page, run = tab, fail(node, "regretted")
+    navigate(page, f"{console}/job?id=default/regretted")
+    choose_in_menu(page, "Delete")
+    page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+    page.get_by_role("button", name="Undo").click()
+    expect(page.get_by_text("1 job restored")).to_be_visible()
+    runs = node.request("GET", "/api/v1/jobs/default/regretted/executions")["executions"]
+    assert [listed["id"] for listed in runs] == [run]
 
 
 def test_an_incident_stays_in_place_until_another_is_chosen(

@@ -89,6 +89,7 @@ def test_a_paused_job_shows_why_it_did_not_run(
     expect(explanation).to_contain_text("the disk is full")
     assert not accessibility_violations(page)
     page.goto(f"{console}/pauses")
+    page.get_by_role("button", name="Pause jobs").click()
     idle(page)
     assert not accessibility_violations(page)
     page.get_by_role("checkbox", name="Select default/each-second").check()

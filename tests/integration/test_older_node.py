@@ -82,7 +82,7 @@ def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:
 
 def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
     with closing(ApiClient(url)) as client:
-        app_test = Pages(client).open("pauses.pauses")
+        app_test = Pages(client).open("jobs.jobs", jobs_state="paused")
         app_test.selectbox(key="pause_kind").set_value("tag").run()
         assert not app_test.exception
         assert app_test.selectbox(key="pause_tag").options == []

@@ -9,10 +9,12 @@ from app.console.table.actions import (
     Result,
     confirm_each,
     name_items,
+    send_each,
 )
 from app.console.table.cells import Cell, Link, badge, bars, button, lines, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
-from app.console.table.view import chosen_id, report_result, start_action, table
+from app.console.table.static import by_column, static_table
+from app.console.table.view import chosen_id, report_result, show_actions, start_action, table
 
 __all__ = [
     "Action",
@@ -26,12 +28,16 @@ __all__ = [
     "badge",
     "bars",
     "button",
+    "by_column",
     "chosen_id",
     "confirm_each",
     "lines",
     "name_items",
     "report_result",
+    "send_each",
+    "show_actions",
     "start_action",
+    "static_table",
     "switch",
     "table",
     "text",

@@ -84,6 +84,15 @@ def confirm_each(
         verb: the action, as in "Cancel 3 runs".
         past: its result, as in "3 runs cancelled".
     """
+    if not st.button(f"{verb} {counted(len(items), noun)}", type="primary", key="table_confirm"):
+        return None
+    return send_each(console, items, request, noun=noun, past=past)
+
+
+def send_each(
+    console: Console, items: Sequence[Item], request: Callable[..., object], *, noun: str, past: str
+) -> Result | None:
+    """Send one request per row at once. The arguments are those of `confirm_each`."""
 
     def send_all(key: str) -> Result:
         skipped = []
@@ -97,6 +106,4 @@ def confirm_each(
                 skipped.append((item.label, error.message))
         return Result(f"{counted(len(items) - len(skipped), noun)} {past}", skipped)
 
-    if not st.button(f"{verb} {counted(len(items), noun)}", type="primary", key="table_confirm"):
-        return None
-    return console.carry_out(f"{verb}_{hash(tuple(item.id for item in items))}", send_all)
+    return console.carry_out(f"{past}_{hash(tuple(item.id for item in items))}", send_all)

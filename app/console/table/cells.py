@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
-from app.console.widgets.format import clock, status_color
+from app.console.widgets.format import clock, exact_time, status_color
 
 Part: TypeAlias = dict[str, Any]
 Cell: TypeAlias = "str | int | Part | Sequence[Cell] | None"
@@ -22,26 +22,36 @@ class Link(NamedTuple):
     params: Mapping[str, str]
 
 
-def text(value: str, link: Link | None = None) -> Part:
-    """Return text that may be a link."""
-    return {"type": "text", "text": value, "link": link and link._asdict()}
+def text(value: str, link: Link | None = None, *, tooltip: str = "") -> Part:
+    """Return text that may be a link. By default, a long text is its own tooltip."""
+    part = {"type": "text", "text": value, "link": link and link._asdict()}
+    return part | {"tooltip": tooltip} if tooltip else part
 
 
-def badge(label: str, color: str = "", link: Link | None = None) -> Part:
-    """Return a coloured label. By default it has the colour of the status that it names."""
-    return text(label, link) | {"type": "badge", "color": color or status_color(label)}
+def badge(label: str, color: str = "", link: Link | None = None, *, tooltip: str = "") -> Part:
+    """Return a label, by default in the colour of its status. A green one is only a quiet dot."""
+    return text(label, link, tooltip=tooltip) | {
+        "type": "badge",
+        "color": color or status_color(label),
+    }
 
 
 def lines(first: Cell, second: Cell) -> Cell:
-    """Return a cell with a smaller second line, if there is one."""
+    """Return a cell that is followed on its line by a quieter note, if there is one."""
     return {"type": "lines", "first": first, "second": second} if second else first
 
 
-def when(time: str | None, zone: str, link: Link | None = None) -> Cell:
-    """Return a time as "5 min ago", which the browser keeps current, above the exact time."""
+def when(
+    time: str | None, zone: str, link: Link | None = None, *, is_relative: bool = True
+) -> Cell:
+    """Return a time as "5 min ago", which the browser keeps current, or else as "02:00 today".
+
+    The tooltip has the exact time.
+    """
     if not time:
         return None
-    return text(clock(time, zone), link) | {"type": "time", "time": time, "zone": zone}
+    shown = {"time": time, "exact": f"{exact_time(time, zone)} {zone}", "relative": is_relative}
+    return text(clock(time, zone), link) | {"type": "time", **shown}
 
 
 def bars(label: str, values: Sequence[tuple[float, bool, Link]], slots: int) -> Cell:

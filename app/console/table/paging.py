@@ -18,7 +18,8 @@ class Column(Generic[R]):
     Attributes:
         sort: the API's name for the order by this column, if the node sorts the rows.
         order: a row's sort key, if the table is given all rows. None sorts last.
-        style: `number` aligns to the right, and `prose` wraps and takes the spare width.
+        style: `number` aligns to the right, `prose` takes the spare width, and `wrapped` also
+            continues on further lines where other columns cut their text short.
         is_minor: whether the column is left out on a narrow screen.
     """
 
@@ -27,7 +28,7 @@ class Column(Generic[R]):
     _: KW_ONLY
     sort: str = ""
     order: Callable[[R], Any] | None = None
-    style: Literal["", "number", "prose"] = ""
+    style: Literal["", "number", "prose", "wrapped"] = ""
     is_minor: bool = False
 
     @property

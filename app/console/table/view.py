@@ -57,7 +57,7 @@ class _State:
 
 
 def table(
-    console: Console,
+    console: Console | None,
     source: Sequence[R] | Callable[[PageRequest], Rows[R]],
     columns: Sequence[Column[R]],
     *,
@@ -69,12 +69,13 @@ def table(
     current: str = "",
     empty: str = "",
     page_size: int = PAGE_SIZE,
+    default_sort: str = "",
     is_main: bool = False,
 ) -> None:
     """Show a table.
 
     Args:
-        console: the context of the current page run.
+        console: the context of the current page run, or None if the namespace does not matter.
         source: all rows, or a function that requests one page of them from the node.
         columns: the columns. The first link in a row is the one that the Enter key opens.
         key: the Streamlit key of the table.
@@ -85,9 +86,12 @@ def table(
         current: the ID of the row whose details the page shows.
         empty: the text for a table without rows.
         page_size: the number of rows on a page.
+        default_sort: the order in which the source returns rows if none is requested.
         is_main: whether this is the page's main table, whose order is kept in the URL.
     """
-    state = _state(key, (filters, console.namespace))
+    state = _state(key, (filters, console and console.namespace))
+    if result := st.session_state.pop(f"_{key}_result", None):
+        state.finish(result)
     fetch = source if callable(source) else partial(page_of_list, source, columns)
     event = st.session_state.pop(f"_{key}_event", {})
 
@@ -96,17 +100,21 @@ def table(
         item = Item(*identify(row))
         return {"id": item.id, "label": item.label, "item": list(item), "can": can}
 
+    if event.get("sort") == default_sort:
+        event["sort"] = ""
     _navigate(state, event, columns, is_main=is_main)
     if "select_all" in event:
         rows = fetch(PageRequest(state.sort, None, SELECTED_MAX, is_shown=False)).rows
         state.everything = {"name": new_request_id(), "items": [*map(describe, rows)]}
     if "action" in event:
         state.pending = event["action"], [Item(*item) for item in event["items"]]
-    with st.container():  # always drawn, so that a message does not rebuild the table below it
+    # This is always drawn, so that a message does not rebuild the table below it.
+    with st.container(key=f"table_message_{key}"):
         _continue_action(state, actions)
         _show_result(state, key)
     page = fetch(PageRequest(state.sort, state.cursors[-1], page_size))
     data = {
+        "key": key,
         "noun": [noun, counted(2, noun).partition(" ")[2]],
         "columns": [
             {"title": c.title, "sort": c.sort_name, "style": c.style, "minor": c.is_minor}
@@ -117,7 +125,9 @@ def table(
         "total": page.total,
         "first": (len(state.cursors) - 1) * page_size,
         "next": page.next_cursor,
-        "sort": state.sort,
+        "cursors": state.cursors,
+        "sort": state.sort or default_sort,
+        "has_default_sort": bool(default_sort),
         "selection": state.selection,
         "everything": state.everything,
         "most": SELECTED_MAX,
@@ -146,9 +156,15 @@ def start_action(key: str, action: str, item: Item) -> None:
 
 
 def report_result(key: str, result: Result) -> None:
-    """Show above a table the result of an action that was started outside it."""
-    if state := st.session_state.get(f"_{key}_table"):
-        state.finish(result)
+    """Show above a table the result of an action that was started outside it, on any page."""
+    st.session_state[f"_{key}_result"] = result
+
+
+def show_actions(key: str, actions: Sequence[Action[R]]) -> None:
+    """Show the dialog and the result of `start_action` for rows that a panel draws as `key`."""
+    state = _state(key, None)
+    _continue_action(state, actions)
+    _show_result(state, key)
 
 
 def _state(key: str, filters: object) -> _State:
@@ -181,6 +197,8 @@ def _navigate(
         state.sort, state.cursors = sort, [None]
     elif "next" in event and event["next"] not in state.cursors:
         state.cursors.append(event["next"])
+    elif "cursors" in event:  # the Back button has led here
+        state.cursors = event["cursors"]
     elif "previous" in event and len(state.cursors) > 1:
         state.cursors.pop()
 

@@ -38,6 +38,7 @@ _BADGES: Final = {
 _MARKDOWN_CHARACTERS: Final = re.compile(r"([\\`*_{}\[\]()<>#+\-.!|~$:])")
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
 
+_NEAR_DAYS: Final = {-1: "yesterday", 0: "today", 1: "tomorrow"}
 _TIME_UNITS: Final = ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s"))
 
 
@@ -72,14 +73,48 @@ def manual_link(topic: str, label: str = "See the manual") -> str:
     return f"[{label}](manual?topic={topic.replace('#', '&section=')})"
 
 
-def clock(text: str | None, zone: str = "UTC") -> str:
-    """Format a timestamp in a time zone, to the second. Return a dash if there is none.
+def clock(text: str | None, zone: str = "UTC", now: datetime | None = None) -> str:
+    """Format a timestamp for people, with seconds if it has any. Return a dash if there is none.
 
-    >>> clock("2026-11-25T14:30:00Z", "Europe/Berlin")
+    >>> now = datetime(2027, 1, 2, 9, tzinfo=UTC)
+    >>> [clock(f"{day}T07:30Z", "UTC", now) for day in ("2027-01-02", "2027-01-04", "2026-12-31")]
+    ['07:30 today', 'Mon 4 Jan, 07:30', 'Thu 31 Dec 2026, 07:30']
+    """
+    if not text:
+        return "–"
+    day, time = _day_and_time(text, zone, now or display_now())
+    return f"{time} {day}" if day in _NEAR_DAYS.values() else f"{day}, {time}"
+
+
+def exact_time(text: str | None, zone: str = "UTC") -> str:
+    """Format a timestamp in full, for a tooltip or a field. Return a dash if there is none.
+
+    >>> exact_time("2026-11-25T14:30:00Z", "Europe/Berlin")
     '2026-11-25 15:30:00'
     """
     instant = moment(text)
     return instant.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S") if instant else "–"
+
+
+def local_time(text: str, zone: str) -> datetime:
+    """Return a timestamp as a date and time in a time zone."""
+    return datetime.fromisoformat(text).astimezone(ZoneInfo(zone))
+
+
+def time_of_day(text: str, zone: str) -> str:
+    """Format a timestamp whose day is known, with seconds if it has any.
+
+    >>> time_of_day("2026-11-25T14:30:00Z", "UTC"), time_of_day("2026-11-25T14:30:05Z", "UTC")
+    ('14:30', '14:30:05')
+    """
+    local = local_time(text, zone)
+    return f"{local:%H:%M:%S}" if local.second else f"{local:%H:%M}"
+
+
+def _day_and_time(text: str, zone: str, now: datetime) -> tuple[str, str]:
+    day, today = local_time(text, zone).date(), now.astimezone(ZoneInfo(zone)).date()
+    words = short_day(day) + ("" if day.year == today.year else f" {day.year}")
+    return _NEAR_DAYS.get((day - today).days, words), time_of_day(text, zone)
 
 
 def short_day(day: date) -> str:
@@ -92,18 +127,14 @@ def short_day(day: date) -> str:
 
 
 def short_time(text: str, zone: str, now: datetime) -> str:
-    """Format a timestamp with as much of its date as a reader needs, and seconds if it has any.
+    """Format a timestamp like `clock`, in the word order that follows "at" in a sentence.
 
     >>> now = datetime(2027, 1, 2, 9, tzinfo=UTC)
     >>> [short_time(f"{day}T02:00Z", "UTC", now) for day in ("2027-01-02", "2026-12-31")]
     ['02:00 today', '02:00 on Thu 31 Dec 2026']
     """
-    local = datetime.fromisoformat(text).astimezone(ZoneInfo(zone))
-    today = now.astimezone(ZoneInfo(zone)).date()
-    day = f"on {short_day(local.date())}" + ("" if local.year == today.year else f" {local.year}")
-    near = {-1: "yesterday", 0: "today", 1: "tomorrow"}
-    time = f"{local:%H:%M:%S}" if local.second else f"{local:%H:%M}"
-    return f"{time} {near.get((local.date() - today).days, day)}"
+    day, time = _day_and_time(text, zone, now)
+    return f"{time} {day}" if day in _NEAR_DAYS.values() else f"{time} on {day}"
 
 
 def display_now() -> datetime:
@@ -115,7 +146,7 @@ def localize_timestamps(message: str, zone: str) -> str:
     """Convert the timestamps in a message from the node to the given time zone.
 
     >>> localize_timestamps("paused by ann until 2026-11-25T14:30:00.5Z", "Europe/Berlin")
-    'paused by ann until 2026-11-25 15:30:00'
+    'paused by ann until Wed 25 Nov 2026, 15:30'
     """
     return _TIMESTAMP.sub(lambda match: clock(match[0], zone), message)
 
@@ -224,6 +255,15 @@ def percent(share: float | None) -> str:
     return (
         "100%" if share == 1 else f"{share * 100 - 0.05:.1f}%" if share > 0.999 else f"{share:.1%}"
     )
+
+
+def signed_percent(change: float) -> str:
+    """Format a relative change with its sign.
+
+    >>> signed_percent(0.55)
+    '+55%'
+    """
+    return f"{change:+,.0%}".replace("-", "\N{MINUS SIGN}")
 
 
 def status_badge(status: str | None) -> str:

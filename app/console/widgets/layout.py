@@ -59,6 +59,20 @@ def section(title: str, caption: str = "", *, key: str) -> Iterator[None]:
         yield
 
 
+def answer_line(key: str) -> Callable[[str, str], None]:
+    """Reserve the line for a page's first sentence, above the controls that decide what it says.
+
+    Returns:
+        The function that shows the sentence and a quieter one after it. A fragment may call it.
+    """
+    line = st.container(key=f"answer_{key}").empty()
+
+    def show(sentence: str, aside: str) -> None:
+        line.markdown(f"**{plain(sentence)}**" + (f" :gray[{plain(aside)}]" if aside else ""))
+
+    return show
+
+
 def more_menu(actions: Mapping[str, Callable[[], object]], *, key: str) -> None:
     """Show the `···` menu of rare actions, and carry out the one that the user chooses."""
     if actions and (chosen := st.menu_button("More", [*actions], key=f"menu_of_{key}")):

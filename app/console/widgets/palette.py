@@ -14,7 +14,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console
-from app.console.widgets.format import clock
+from app.console.widgets.format import clock, exact_time
 
 RESULTS: Final = 12
 _VIEW: Final = Path(__file__).parent / "palette_view"
@@ -81,7 +81,9 @@ def _shown_result(console: Console, result: Mapping[str, Any]) -> dict[str, Any]
     """Return a search result in the console's terms and time zone."""
     detail = result["detail"]
     if scheduled := result.get("scheduled_time"):
-        detail = detail.replace(f"{clock(scheduled)} UTC", console.time_of(result, scheduled), 1)
+        detail = detail.replace(
+            f"{exact_time(scheduled)} UTC", console.time_of(result, scheduled), 1
+        )
     return {**result, "kind": _KIND_LABELS.get(result["kind"], result["kind"]), "detail": detail}
 
 

@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, format_time_range, plain
+from app.console.widgets.format import clock, exact_time, format_time_range, plain
 from app.console.widgets.moments import HELP
 from engine.core.clock import SystemClock, from_datetime, rfc3339, to_datetime
 from engine.core.durations import parse_duration
@@ -36,6 +36,7 @@ PRESETS: Final = {
     "24h": "Last 24 hours",
     "7d": "Last 7 days",
     "30d": "Last 30 days",
+    "60d": "Last 60 days",
     "90d": "Last 90 days",
     "week": "This week",
     "month": "This month",
@@ -61,6 +62,7 @@ _FORMER_VALUES: Final = {"1 day": "24h", "7 days": "7d", "90 days": "90d", "Chos
 _FORMER_DAYS, _FORMER_YEAR = "report_days", "calendar_year"
 _LATEST_US: Final = from_datetime(datetime(2400, 1, 1, tzinfo=UTC))
 _MENU: Final = "time_range"
+_SHOWN: Final = "_shown_time_range"
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,6 +200,7 @@ def time_range_control(
         chosen = TimeRange.parse(default, zone=console.zone)
         reason = plain(error.problems[0].reason)
         st.markdown(f":red[The link's time range is ignored: {reason}.]", width="content")
+    st.session_state[_SHOWN] = chosen
     label = chosen.label(console.zone)
     with st.popover(label, icon=":material/date_range:", key=_MENU, on_change="rerun"):
         left, custom = st.columns([2, 3])
@@ -207,6 +210,11 @@ def time_range_control(
         with custom:
             _custom_range(chosen, console.zone, all_time=all_time)
     return chosen
+
+
+def shown_range() -> TimeRange | None:
+    """Return the range of the control that was last shown."""
+    return st.session_state.get(_SHOWN)
 
 
 def show_range(params: dict[str, str]) -> None:
@@ -267,7 +275,7 @@ def _custom_range(chosen: TimeRange, zone: str, *, all_time: bool) -> None:
 
     with st.form(name, border=False):
         for (label, end), example in zip(ends.items(), ("yesterday 22:00", "now"), strict=True):
-            value, hint = clock(end, zone) if end else "", HELP.format(zone=zone)
+            value, hint = exact_time(end, zone) if end else "", HELP.format(zone=zone)
             st.text_input(label, value, placeholder=example, help=hint, key=f"{name}_{label}")
         if reason := st.session_state.pop(f"{name}_error", ""):
             st.markdown(f":red[{plain(reason)}]")

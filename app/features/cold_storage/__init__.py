@@ -6,6 +6,5 @@ FEATURE = Feature(
     requires=("backups", "logs"),
     routes=(Routes("api:router", under=("/api/v1/depots/-", "/api/v1/depots/*/-")),),
     commands=(Command("cluster cold-storage", "cli:app", aliases=("cold-storage", "depot")),),
-    pages=("depots",),
     services=(Service("cold-storage", "wiring:mover", on="every node"),),
 )

@@ -6,5 +6,4 @@ FEATURE = Feature(
     requires=("assistant", "audit", "backups", "notifications", "reports", "tracing"),
     routes=(Routes("api:router", under=("/api/v1/compliance",)),),
     commands=(Command("access compliance", "cli:compliance", aliases=("compliance",)),),
-    pages=("compliance",),
 )

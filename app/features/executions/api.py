@@ -91,6 +91,8 @@ RunSort = Literal[
     "-job_name",
     "attempts",
     "-attempts",
+    "completed_at",
+    "-completed_at",
 ]
 
 

@@ -12,5 +12,5 @@ FEATURE = Feature(
         Command("import", "cli:app", Heading.START),
         Command("cron", "cron_cli:app", Heading.START),
     ),
-    pages=("import_wizard", "import_crontab", "import_history", "import_jobs"),
+    pages=("import_wizard", "import_history", "import_jobs"),
 )

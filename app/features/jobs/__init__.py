@@ -12,6 +12,7 @@ FEATURE = Feature(
             "statistics_api:router", under=("/api/v1/jobs/*/statistics", "/api/v1/jobs/*/metrics")
         ),
         Routes("copies_api:router", under=("/api/v1/jobs/*/copies",)),
+        Routes("deleted_api:router", under=("/api/v1/deleted-jobs", "/api/v1/jobs/*/restore")),
         Routes("api:router"),
         Routes("edit_api:router"),
         Routes("schedules_api:router", under=("/api/v1/schedules",)),
@@ -24,6 +25,6 @@ FEATURE = Feature(
         Command("status", "status_cli:status", Heading.OPERATE),
         Command("job bulk", "bulk_cli:app", aliases=("bulk",)),
     ),
-    pages=("editor", "job", "job_text", "jobs", "upcoming"),
+    pages=("editor", "job", "jobs"),
     services=(Service("finished-jobs", "wiring:finished_job_cleaner"),),
 )

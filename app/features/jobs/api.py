@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections import Counter
 from collections.abc import Callable, Sequence
 from heapq import nlargest, nsmallest
 from operator import itemgetter
@@ -61,12 +62,29 @@ router = ApiRouter(
 )
 
 Sort = Literal[
-    "name", "-name", "next_run", "-next_run", "last_run", "-last_run", "created_at", "-created_at"
+    "name",
+    "-name",
+    "health",
+    "-health",
+    "next_run",
+    "-next_run",
+    "last_run",
+    "-last_run",
+    "created_at",
+    "-created_at",
 ]
 SortKey = tuple[Any, str, str]
 """Sort key of a job: the requested field, then the namespace and name as tiebreakers."""
 KeyedJob = tuple[SortKey, StoredJob]
 _NEVER: Final = 1 << 60
+_TROUBLE_FIRST: Final = (
+    Health.FAILING,
+    Health.MISSED,
+    Health.WAITING_FOR_APPROVAL,
+    Health.PAUSED,
+    Health.HEALTHY,
+    Health.DISABLED,
+)
 
 
 @router.get("", responses=errors(400))
@@ -113,11 +131,19 @@ async def list_jobs(
         str, Query(description="Only commands for workers with this label `host`.")
     ] = "",
     compact: Annotated[bool, Query(description="Add the field `compact` to each job.")] = False,
+    workflow: Annotated[
+        bool | None, Query(description="Only workflows. If false, only the other jobs.")
+    ] = None,
+    summary: Annotated[bool, Query(description="Add the field `health_counts`.")] = False,
 ) -> Reply[Jobs]:
-    """List jobs with optional filters. The default order is by namespace and name."""
+    """List jobs with optional filters. The default order is by namespace and name.
+
+    `sort=health` lists failing jobs first and disabled jobs last.
+    """
     services = services_of(request)
-    has_health = _health_filter(services.view, services.clock.now_us(), health, failing)
-    predicate = _filter(namespace, enabled, has_health, tag or [], q, host)
+    now_us = services.clock.now_us()
+    has_health = _health_filter(services.view, now_us, health, failing)
+    predicate = _filter(namespace, enabled, has_health, tag or [], q, host, workflow)
     after: SortKey | None = None
     if cursor is not None:
         kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
@@ -131,7 +157,7 @@ async def list_jobs(
         after = (key_parts[0], str(key_parts[1]), str(key_parts[2]))
     # Run off the event loop, because scanning 100,000 jobs would delay every other response.
     page, total, has_more = await run_in_threadpool(
-        _page, services.view, predicate, sort, after, limit, offset
+        _page, services.view, predicate, sort, after, limit, offset, now_us
     )
     job_documents = [cast(ListedJob, job_model(services, job)) for _, job in page]
     if compact:
@@ -142,14 +168,22 @@ async def list_jobs(
         await run_in_threadpool(
             add_recent_runs, services, [job for _, job in page], job_documents, recent
         )
-    return fetched(
-        request,
-        {
-            "jobs": job_documents,
-            "total": total,
-            "next_cursor": encode_cursor(sort, *page[-1][0]) if has_more and page else None,
-        },
-    )
+    listed: Jobs = {
+        "jobs": job_documents,
+        "total": total,
+        "next_cursor": encode_cursor(sort, *page[-1][0]) if has_more and page else None,
+    }
+    if summary:
+        listed["health_counts"] = await run_in_threadpool(
+            _health_counts, services.view, namespace, now_us
+        )
+    return fetched(request, listed)
+
+
+def _health_counts(view: View, namespace: str | None, now_us: int) -> dict[str, int]:
+    health_of = view.health_lookup(now_us)
+    counts = Counter(health_of(job) for job in view.jobs() if namespace in (None, job.namespace))
+    return {state.value: counts[state] for state in _TROUBLE_FIRST}
 
 
 def _page(
@@ -159,6 +193,7 @@ def _page(
     after: SortKey | None,
     limit: int,
     offset: int,
+    now_us: int,
 ) -> tuple[list[KeyedJob], int, bool]:
     """Return a page of jobs with their sort keys, the total, and whether more follow.
 
@@ -171,7 +206,7 @@ def _page(
         if predicate is not None:
             jobs = [job for job in jobs if predicate(job)]
         return _page_by_name(jobs, after, limit, offset, descending=descending)
-    keys = _sort_keys(view, field)
+    keys = _sort_keys(view, field, now_us)
     rows = [(keys(job), job) for job in view.jobs() if predicate is None or predicate(job)]
     total = len(rows)
     if after is not None:
@@ -220,6 +255,7 @@ def _filter(
     tags: list[str],
     q: str | None,
     host: str,
+    workflow: bool | None,
 ) -> Callable[[StoredJob], bool] | None:
     """Return a predicate for the job list's filters, or None if there are no filters."""
     pairs = parse_tag_filters(tags)
@@ -228,6 +264,7 @@ def _filter(
         namespace is None
         and enabled is None
         and has_health is None
+        and workflow is None
         and not (pairs or terms or host)
     ):
         return None
@@ -236,6 +273,8 @@ def _filter(
         if namespace is not None and job.namespace != namespace:
             return False
         if enabled is not None and job.enabled is not enabled:
+            return False
+        if workflow is not None and job.spec.is_workflow is not workflow:
             return False
         if has_health is not None and not has_health(job):
             return False
@@ -264,8 +303,11 @@ def _filter(
     return wanted
 
 
-def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
+def _sort_keys(view: View, field: str, now_us: int) -> Callable[[StoredJob], SortKey]:
     """Return a sort key function. Keys end in namespace and name, so pages never overlap."""
+    if field == "health":
+        health_of = view.health_lookup(now_us)
+        return lambda job: (_TROUBLE_FIRST.index(health_of(job)), job.namespace, job.name)
     if field == "next_run":
         return lambda job: (view.next_run(job) or _NEVER, job.namespace, job.name)
     if field == "last_run":

@@ -347,6 +347,8 @@ class Jobs(ResponseModel):
     jobs: list[ListedJob]
     total: int
     next_cursor: str | None
+    health_counts: NotRequired[dict[str, int]]
+    """With `summary`: the number of jobs in each state of health. Only `namespace` filters them."""
 
 
 class Batch(ApiModel):

@@ -26,6 +26,25 @@ class JobVersions(ResponseModel):
     total: int
 
 
+class DeletedJob(ResponseModel):
+    """A job as it was when it was deleted."""
+
+    id: str
+    namespace: str
+    name: str
+    version: int
+    enabled: bool
+    deleted_at: str
+    deleted_by: str
+
+
+class DeletedJobs(ResponseModel):
+    """Deleted jobs, the latest deletion first."""
+
+    jobs: list[DeletedJob]
+    total: int
+
+
 class RolledBack(ResponseModel):
     """A job after a rollback. The rollback creates a new version."""
 

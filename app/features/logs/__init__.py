@@ -25,6 +25,7 @@ FEATURE = Feature(
                 "/api/v1/executions/*/logs",
                 "/api/v1/executions/*/output",
                 "/api/v1/jobs/*/logs",
+                "/api/v1/logs",
             ),
         ),
         Routes("internal_api:router", under=("/internal/logs",)),

@@ -25,7 +25,8 @@ from app.features.executions.schemas import ExecutionDetail
 from app.features.logs.attempt_log import POLL_S, AttemptLog, copied_log, open_log
 from app.features.logs.lines import Pattern, select_lines
 from app.features.logs.new_lines import find_new_lines
-from app.features.logs.schemas import LogBytes, LogLines, LogMatch, LogMatches, NewLines, Output
+from app.features.logs.schemas import LogBytes, LogLines, LogMatches, NewLines, Output
+from app.features.logs.search import SEARCHED_STATUSES, search_logs
 from app.node.services import Services
 from engine.core.clock import SECOND_US
 from engine.logs.store import LogId
@@ -43,13 +44,21 @@ RUN_SEARCH_S: Final = 20.0
 RANGE_BYTES_MAX: Final = 4 << 20
 OUTPUT_BYTES_MAX: Final = 64 << 10
 SEARCHED_RUNS: Final = 20
-MATCHES_PER_LOG: Final = 100
+SEARCHED_RUNS_OF_ALL_JOBS: Final = 200
+PAGE_SEARCH_S: Final = 10.0
 
 Attempt = Annotated[
     int | None, Query(ge=1, description="The attempt. By default, the latest that has begun.")
 ]
 Wait = Annotated[str, Query(description="How long to wait for more output, at most 10m.")]
 _PATTERN: Final = "A regular expression (RE2). Begin it with `(?i)` to ignore case."
+PatternQuery = Annotated[str, Query(min_length=1, max_length=1_000, description=_PATTERN)]
+Since = Annotated[
+    str | None, Query(description="Only runs that ended or were due since this time (RFC 3339).")
+]
+Until = Annotated[
+    str | None, Query(description="Only runs that ended or were due before this time (RFC 3339).")
+]
 
 
 @router.get("/executions/{execution_id}/logs", responses=errors(400, 404))
@@ -197,15 +206,9 @@ async def read_new_lines(
 async def search_job_logs(
     request: Request,
     ref: str,
-    pattern: Annotated[str, Query(min_length=1, max_length=1_000, description=_PATTERN)],
-    since: Annotated[
-        str | None,
-        Query(description="Only runs that ended or were due since this time (RFC 3339)."),
-    ] = None,
-    until: Annotated[
-        str | None,
-        Query(description="Only runs that ended or were due before this time (RFC 3339)."),
-    ] = None,
+    pattern: PatternQuery,
+    since: Since = None,
+    until: Until = None,
     cursor: Cursor = None,
 ) -> Reply[LogMatches]:
     """Search the logs of a job's runs, 20 runs at a time, for up to 100 lines of each log."""
@@ -213,37 +216,40 @@ async def search_job_logs(
     page = await page_of_runs(
         services,
         job_id=find_job(services, ref).id,
-        statuses=["running", "pending", "success", "failed", "cancelled", "unknown"],
+        statuses=SEARCHED_STATUSES,
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
         limit=SEARCHED_RUNS,
         cursor=cursor,
     )
-    matches: list[LogMatch] = []
-    notices: list[str] = []
-    for listed in page["executions"]:
-        run = await find_execution(services, listed["id"])
-        for number in range(1, run["attempts"] + (run["status"] != "pending")):
-            async with open_log(services, run, number) as (reader, status):
-                lines, following = await run_in_threadpool(
-                    select_lines, reader, 1, MATCHES_PER_LOG, search, RUN_SEARCH_S
-                )
-            when = run["scheduled_time"]
-            matches += (
-                {**line, "execution_id": run["id"], "attempt": number, "scheduled_time": when}
-                for line in lines
-            )
-            if (
-                notice := f"the search stopped at line {following:,}"
-                if following
-                else status["notice"]
-            ):
-                notices.append(f"attempt {number} of {run['id']}: {notice}")
+    return answer(await search_logs(services, page, search, log_limit_s=RUN_SEARCH_S))
+
+
+@router.get("/logs", responses=errors(400))
+async def search_all_logs(
+    request: Request,
+    pattern: PatternQuery,
+    namespace: str | None = None,
+    since: Since = None,
+    until: Until = None,
+    cursor: Cursor = None,
+) -> Reply[LogMatches]:
+    """Search the logs of all jobs, 200 runs at a time, for up to 100 lines of each log.
+
+    A log is searched for two seconds at most, and a request opens no further log after ten.
+    `notices` names every log that was not searched to its end.
+    """
+    services, search = services_of(request), await run_in_threadpool(Pattern, pattern)
+    page = await page_of_runs(
+        services,
+        job_id=None,
+        statuses=SEARCHED_STATUSES,
+        namespace=namespace,
+        since_us=instant(since, "since") if since else None,
+        until_us=instant(until, "until") if until else None,
+        limit=SEARCHED_RUNS_OF_ALL_JOBS,
+        cursor=cursor,
+    )
     return answer(
-        {
-            "matches": matches,
-            "runs_searched": len(page["executions"]),
-            "notices": notices,
-            "next_cursor": page["next_cursor"],
-        }
+        await search_logs(services, page, search, log_limit_s=SEARCH_S, total_limit_s=PAGE_SEARCH_S)
     )

@@ -27,7 +27,7 @@ class Pattern:
     def __init__(self, expression: str):
         import pyarrow as pa  # large, and needed only for a search
 
-        self._expression = expression
+        self.expression = expression
         try:
             self._indexes_in([b""])
         except pa.ArrowInvalid as error:
@@ -46,7 +46,7 @@ class Pattern:
 
         texts = b"\n".join(lines).decode(errors="replace").replace("\r\n", "\n").split("\n")
         array = arrow_array(texts, "VARCHAR", pa.string())
-        found: Any = pc.indices_nonzero(pc.match_substring_regex(array, self._expression))
+        found: Any = pc.indices_nonzero(pc.match_substring_regex(array, self.expression))
         return cast("list[int]", found.to_pylist())
 
 

@@ -85,12 +85,14 @@ class LogMatch(LogLine):
     """A line that a search has found."""
 
     execution_id: str
+    job: str
+    """The run's job, as `namespace/name`."""
     attempt: int
     scheduled_time: str
 
 
 class LogMatches(ResponseModel):
-    """The matching lines in the logs of some of a job's runs, newest run first."""
+    """The matching lines in the logs of some runs, newest run first."""
 
     matches: list[LogMatch]
     runs_searched: int

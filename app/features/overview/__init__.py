@@ -16,5 +16,5 @@ FEATURE = Feature(
         Command("run timeline", "cli:timeline", aliases=("timeline",)),
         Command("run heatmap", "cli:calendar", aliases=("heatmap", "calendar")),
     ),
-    pages=("live", "overview", "timeline"),
+    pages=("overview", "timeline"),
 )

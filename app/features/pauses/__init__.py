@@ -10,5 +10,4 @@ FEATURE = Feature(
         Command("job resume", "cli:resume", aliases=("resume",)),
         Command("job pauses", "cli:pauses", aliases=("pauses",)),
     ),
-    pages=("pauses",),
 )

@@ -10,7 +10,6 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/plugins", "/internal/plugins/modules"),
     commands=(Command("config plugin", "cli:app", aliases=("plugin",)),),
-    pages=("plugins",),
     services=(Service("plugin-modules", "wiring:module_distributor", on="every node"),),
     metrics=("wiring:collector",),
     setup="wiring:setup",

@@ -16,7 +16,7 @@ FEATURE = Feature(
         Command("cluster region", "cli:app", aliases=("region",)),
         Command("cluster placement", "cli:placements", aliases=("placement",)),
     ),
-    pages=("conflicts", "regions"),
+    pages=("regions",),
     services=(
         Service("regions", "wiring:coordinator"),
         Service(

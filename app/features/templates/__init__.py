@@ -11,5 +11,5 @@ FEATURE = Feature(
     ),
     setup="wiring:setup",
     commands=(Command("template", "cli:app", Heading.BUILD),),
-    pages=("marketplace", "installed", "template", "upgrade"),
+    pages=("marketplace", "template"),
 )

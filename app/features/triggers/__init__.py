@@ -19,7 +19,7 @@ FEATURE = Feature(
         Command("event trigger", "cli:triggers", aliases=("trigger",)),
         Command("event", "cli:app", Heading.OPERATE),
     ),
-    pages=("triggers", "event_log"),
+    pages=("triggers",),
     services=(
         Service("job-events", "wiring:internal_event_reader"),
         Service("sources", "wiring:source_manager"),

@@ -14,6 +14,5 @@ FEATURE = Feature(
     # A request bin's URL contains its own secret, and peer nodes present their own token.
     public_paths=(re.compile(r"/in/.+"), "/internal/captures"),
     commands=(Command("event studio", "cli:app", aliases=("studio",)),),
-    pages=("webhooks",),
     lifespan="wiring:lifespan",
 )

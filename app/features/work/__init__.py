@@ -14,5 +14,5 @@ FEATURE = Feature(
         Command("run repair", "cli:app"),
         Command("run outstanding", "cli:outstanding"),
     ),
-    pages=("work", "catch_up", "dead_letters"),
+    pages=("work",),
 )

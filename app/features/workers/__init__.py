@@ -24,7 +24,6 @@ FEATURE = Feature(
         "/internal/worker-connected",
     ),
     commands=(Command("cluster worker", "cli:app", aliases=("worker",)),),
-    pages=("workers",),
     setup="wiring:setup",
     server_commands=("agent_cli:worker",),
 )

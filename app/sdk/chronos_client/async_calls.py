@@ -1537,6 +1537,8 @@ class AsyncExecutions(AsyncAsking):
             "-job_name",
             "attempts",
             "-attempts",
+            "completed_at",
+            "-completed_at",
         ]
         | None = None,
         tag: Sequence[str] | None = None,
@@ -1635,6 +1637,15 @@ class AsyncExperiments(
 class AsyncExplore(AsyncAsking):
     """The methods of `client.explore`."""
 
+    async def list_anomaly_trends(
+        self, document: types.AnomalyTrendsRequest, *, idempotency_key: str | None = None
+    ) -> types.Trends:
+        """Summarize the measure of each anomaly over time. One without a measure is left out."""
+        result: types.Trends = await self._asks(
+            "POST", "/api/v1/explore/anomalies", document=document, key=idempotency_key
+        )
+        return result
+
     async def draw_chart(
         self, document: types.ChartRequest, *, idempotency_key: str | None = None
     ) -> types.RunChart:
@@ -1663,6 +1674,15 @@ class AsyncExplore(AsyncAsking):
         """
         result: types.SelectedRuns = await self._asks(
             "POST", "/api/v1/explore/selection", document=document, key=idempotency_key
+        )
+        return result
+
+    async def list_job_trends(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.JobTrends:
+        """Summarize a view's measure over time for each of its `top` jobs, ranked by change."""
+        result: types.JobTrends = await self._asks(
+            "POST", "/api/v1/explore/trends", document=document, key=idempotency_key
         )
         return result
 
@@ -2506,6 +2526,16 @@ class AsyncJobs(AsyncAsking):
         )
         return result
 
+    async def restore(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
+        """Restore a deleted job with its ID, runs and versions.
+
+        If it was enabled, it runs again from its next fire time. A heartbeat gets a new ping URL.
+        """
+        result: types.Job = await self._asks(
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/restore", key=idempotency_key
+        )
+        return result
+
     async def list_results(self, ref: str, *, limit: int | None = None) -> types.JobResults:
         """List the runs whose files stand for a job's periods, newest first.
 
@@ -2625,6 +2655,8 @@ class AsyncJobs(AsyncAsking):
         sort: Literal[
             "name",
             "-name",
+            "health",
+            "-health",
             "next_run",
             "-next_run",
             "last_run",
@@ -2641,8 +2673,12 @@ class AsyncJobs(AsyncAsking):
         | None = None,
         host: str | None = None,
         compact: bool | None = None,
+        workflow: bool | None = None,
+        summary: bool | None = None,
     ) -> AsyncPages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
+
+        `sort=health` lists failing jobs first and disabled jobs last.
 
         Args:
             failing: Only jobs whose health is failing or missed. If false, only the other jobs.
@@ -2653,6 +2689,8 @@ class AsyncJobs(AsyncAsking):
             health: Only jobs in this state.
             host: Only commands for workers with this label `host`.
             compact: Add the field `compact` to each job.
+            workflow: Only workflows. If false, only the other jobs.
+            summary: Add the field `health_counts`.
         """
         return AsyncPages(
             self._asks,
@@ -2669,6 +2707,8 @@ class AsyncJobs(AsyncAsking):
                 "health": health,
                 "host": host,
                 "compact": compact,
+                "workflow": workflow,
+                "summary": summary,
             },
             "jobs",
         )
@@ -2879,6 +2919,11 @@ class AsyncNight(AsyncAsking):
         result: types.BalanceDone = await self._asks(
             "POST", f"/api/v1/night/{batch}/undo", key=idempotency_key
         )
+        return result
+
+    async def list_plans(self) -> types.AppliedPlans:
+        """List the applied plans that can still be undone, the latest first."""
+        result: types.AppliedPlans = await self._asks("GET", "/api/v1/night")
         return result
 
     async def read(self, batch: str) -> types.NightOutcome:
@@ -3966,6 +4011,7 @@ class AsyncWork(AsyncAsking):
         self,
         *,
         q: str | None = None,
+        job_id: Sequence[str] | None = None,
         tag: Sequence[str] | None = None,
         target: str | None = None,
         namespace: str | None = None,
@@ -3978,6 +4024,7 @@ class AsyncWork(AsyncAsking):
 
         Args:
             q: A job's namespace/name, or a part of it. Includes its chain.
+            job_id: Only the chains of these jobs, in this order.
             tag: Only jobs with all of these tags.
             target: Only jobs with this host:port or connection.
             days: The number of days.
@@ -3990,6 +4037,7 @@ class AsyncWork(AsyncAsking):
             "/api/v1/work/grid",
             {
                 "q": q,
+                "job_id": job_id,
                 "tag": tag,
                 "target": target,
                 "namespace": namespace,
@@ -4643,6 +4691,20 @@ class AsyncCalls(AsyncAsking):
         )
         return result
 
+    async def list_deleted_jobs(
+        self, *, namespace: str | None = None, q: str | None = None, limit: int | None = None
+    ) -> types.DeletedJobs:
+        """List the jobs that were deleted and not restored, the latest deletion first.
+
+        Args:
+            q: Only jobs with this text in their name.
+            limit: Maximum number of rows to return.
+        """
+        result: types.DeletedJobs = await self._asks(
+            "GET", "/api/v1/deleted-jobs", {"namespace": namespace, "q": q, "limit": limit}
+        )
+        return result
+
     async def list_groups(self, *, limit: int | None = None) -> types.Groups:
         """List the namespaces and tags in use, starting with those that have the most jobs.
 
@@ -4660,6 +4722,31 @@ class AsyncCalls(AsyncAsking):
         """
         result: types.Kinds = await self._asks("GET", "/api/v1/kinds")
         return result
+
+    def search_all_logs(
+        self,
+        *,
+        pattern: str | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+    ) -> AsyncPages[types.LogMatch, types.LogMatches]:
+        """Search the logs of all jobs, 200 runs at a time, for up to 100 lines of each log.
+
+        A log is searched for two seconds at most, and a request opens no further log after ten.
+        `notices` names every log that was not searched to its end.
+
+        Args:
+            pattern: A regular expression (RE2). Begin it with `(?i)` to ignore case.
+            since: Only runs that ended or were due since this time (RFC 3339).
+            until: Only runs that ended or were due before this time (RFC 3339).
+        """
+        return AsyncPages(
+            self._asks,
+            "/api/v1/logs",
+            {"pattern": pattern, "namespace": namespace, "since": since, "until": until},
+            "matches",
+        )
 
     async def list_missed(
         self, *, since: str | None = None, job: str | None = None

@@ -1503,6 +1503,8 @@ class Executions(Asking):
             "-job_name",
             "attempts",
             "-attempts",
+            "completed_at",
+            "-completed_at",
         ]
         | None = None,
         tag: Sequence[str] | None = None,
@@ -1597,6 +1599,15 @@ class Experiments(
 class Explore(Asking):
     """The methods of `client.explore`."""
 
+    def list_anomaly_trends(
+        self, document: types.AnomalyTrendsRequest, *, idempotency_key: str | None = None
+    ) -> types.Trends:
+        """Summarize the measure of each anomaly over time. One without a measure is left out."""
+        result: types.Trends = self._asks(
+            "POST", "/api/v1/explore/anomalies", document=document, key=idempotency_key
+        )
+        return result
+
     def draw_chart(
         self, document: types.ChartRequest, *, idempotency_key: str | None = None
     ) -> types.RunChart:
@@ -1625,6 +1636,15 @@ class Explore(Asking):
         """
         result: types.SelectedRuns = self._asks(
             "POST", "/api/v1/explore/selection", document=document, key=idempotency_key
+        )
+        return result
+
+    def list_job_trends(
+        self, document: types.ChartRequest, *, idempotency_key: str | None = None
+    ) -> types.JobTrends:
+        """Summarize a view's measure over time for each of its `top` jobs, ranked by change."""
+        result: types.JobTrends = self._asks(
+            "POST", "/api/v1/explore/trends", document=document, key=idempotency_key
         )
         return result
 
@@ -2466,6 +2486,16 @@ class Jobs(Asking):
         )
         return result
 
+    def restore(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
+        """Restore a deleted job with its ID, runs and versions.
+
+        If it was enabled, it runs again from its next fire time. A heartbeat gets a new ping URL.
+        """
+        result: types.Job = self._asks(
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/restore", key=idempotency_key
+        )
+        return result
+
     def list_results(self, ref: str, *, limit: int | None = None) -> types.JobResults:
         """List the runs whose files stand for a job's periods, newest first.
 
@@ -2585,6 +2615,8 @@ class Jobs(Asking):
         sort: Literal[
             "name",
             "-name",
+            "health",
+            "-health",
             "next_run",
             "-next_run",
             "last_run",
@@ -2601,8 +2633,12 @@ class Jobs(Asking):
         | None = None,
         host: str | None = None,
         compact: bool | None = None,
+        workflow: bool | None = None,
+        summary: bool | None = None,
     ) -> Pages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
+
+        `sort=health` lists failing jobs first and disabled jobs last.
 
         Args:
             failing: Only jobs whose health is failing or missed. If false, only the other jobs.
@@ -2613,6 +2649,8 @@ class Jobs(Asking):
             health: Only jobs in this state.
             host: Only commands for workers with this label `host`.
             compact: Add the field `compact` to each job.
+            workflow: Only workflows. If false, only the other jobs.
+            summary: Add the field `health_counts`.
         """
         return Pages(
             self._asks,
@@ -2629,6 +2667,8 @@ class Jobs(Asking):
                 "health": health,
                 "host": host,
                 "compact": compact,
+                "workflow": workflow,
+                "summary": summary,
             },
             "jobs",
         )
@@ -2837,6 +2877,11 @@ class Night(Asking):
         result: types.BalanceDone = self._asks(
             "POST", f"/api/v1/night/{batch}/undo", key=idempotency_key
         )
+        return result
+
+    def list_plans(self) -> types.AppliedPlans:
+        """List the applied plans that can still be undone, the latest first."""
+        result: types.AppliedPlans = self._asks("GET", "/api/v1/night")
         return result
 
     def read(self, batch: str) -> types.NightOutcome:
@@ -3906,6 +3951,7 @@ class Work(Asking):
         self,
         *,
         q: str | None = None,
+        job_id: Sequence[str] | None = None,
         tag: Sequence[str] | None = None,
         target: str | None = None,
         namespace: str | None = None,
@@ -3918,6 +3964,7 @@ class Work(Asking):
 
         Args:
             q: A job's namespace/name, or a part of it. Includes its chain.
+            job_id: Only the chains of these jobs, in this order.
             tag: Only jobs with all of these tags.
             target: Only jobs with this host:port or connection.
             days: The number of days.
@@ -3930,6 +3977,7 @@ class Work(Asking):
             "/api/v1/work/grid",
             {
                 "q": q,
+                "job_id": job_id,
                 "tag": tag,
                 "target": target,
                 "namespace": namespace,
@@ -4581,6 +4629,20 @@ class Calls(Asking):
         )
         return result
 
+    def list_deleted_jobs(
+        self, *, namespace: str | None = None, q: str | None = None, limit: int | None = None
+    ) -> types.DeletedJobs:
+        """List the jobs that were deleted and not restored, the latest deletion first.
+
+        Args:
+            q: Only jobs with this text in their name.
+            limit: Maximum number of rows to return.
+        """
+        result: types.DeletedJobs = self._asks(
+            "GET", "/api/v1/deleted-jobs", {"namespace": namespace, "q": q, "limit": limit}
+        )
+        return result
+
     def list_groups(self, *, limit: int | None = None) -> types.Groups:
         """List the namespaces and tags in use, starting with those that have the most jobs.
 
@@ -4598,6 +4660,31 @@ class Calls(Asking):
         """
         result: types.Kinds = self._asks("GET", "/api/v1/kinds")
         return result
+
+    def search_all_logs(
+        self,
+        *,
+        pattern: str | None = None,
+        namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+    ) -> Pages[types.LogMatch, types.LogMatches]:
+        """Search the logs of all jobs, 200 runs at a time, for up to 100 lines of each log.
+
+        A log is searched for two seconds at most, and a request opens no further log after ten.
+        `notices` names every log that was not searched to its end.
+
+        Args:
+            pattern: A regular expression (RE2). Begin it with `(?i)` to ignore case.
+            since: Only runs that ended or were due since this time (RFC 3339).
+            until: Only runs that ended or were due before this time (RFC 3339).
+        """
+        return Pages(
+            self._asks,
+            "/api/v1/logs",
+            {"pattern": pattern, "namespace": namespace, "since": since, "until": until},
+            "matches",
+        )
 
     def list_missed(self, *, since: str | None = None, job: str | None = None) -> types.Missed:
         """List the fire times that the cluster missed, and how many of them were repaired.

@@ -167,6 +167,13 @@ class AnomalyRuns(TypedDict):
     hours: list[HourFailures]
 
 
+class AnomalyTrendsRequest(TypedDict):
+    """Anomalies by their IDs, and the time zone of their charts."""
+
+    ids: list[str]
+    zone: NotRequired[str]
+
+
 class Applied(TypedDict):
     """The result of applying each job document, in request order."""
 
@@ -221,6 +228,12 @@ class AppliedJob(TypedDict):
     after: NotRequired[Job | None]
     effect: NotRequired[EditEffect | None]
     cost: NotRequired[PlannedCost | None]
+
+
+class AppliedPlans(TypedDict):
+    """The latest ten applied plans that can still be undone."""
+
+    batches: list[BalanceBatch]
 
 
 class AppliedRecommendation(TypedDict):
@@ -2813,6 +2826,25 @@ class DeclaredInput(TypedDict):
     """Whether the value is encrypted and redacted. By default, it is if its name or use is that
     of a credential.
     """
+
+
+class DeletedJob(TypedDict):
+    """A job as it was when it was deleted."""
+
+    id: str
+    namespace: str
+    name: str
+    version: int
+    enabled: bool
+    deleted_at: str
+    deleted_by: str
+
+
+class DeletedJobs(TypedDict):
+    """Deleted jobs, the latest deletion first."""
+
+    jobs: list[DeletedJob]
+    total: int
 
 
 class Deletion(TypedDict):
@@ -5500,6 +5532,18 @@ class JobCaptureRequest(TypedDict):
     """The job, by ID or as namespace/name."""
 
 
+class JobTrends(TypedDict):
+    """The first of a view's jobs: those with an anomaly in the measure, and then the highest."""
+
+    trends: list[Trend]
+    jobs: int
+    """The number of jobs that have the measure, including those that are not listed."""
+    changed: int
+    """The number of those that have an anomaly in it."""
+    notice: str
+    """A warning if runs that the charts should cover are only in cold storage."""
+
+
 class JobVersion(TypedDict):
     """One version of a job's configuration."""
 
@@ -5524,6 +5568,10 @@ class Jobs(TypedDict):
     jobs: list[ListedJob]
     total: int
     next_cursor: str | None
+    health_counts: NotRequired[dict[str, int]]
+    """With `summary`: the number of jobs in each state of health. Only `namespace` filters
+    them.
+    """
 
 
 class JobsToMove(TypedDict):
@@ -5852,6 +5900,15 @@ class LatestFailure(TypedDict):
     ended_at: str
 
 
+class LatestResult(TypedDict):
+    """The latest image or chart that a run or a step has left."""
+
+    execution_id: str
+    job_id: str
+    job: str
+    name: str
+
+
 class LeftOutWork(TypedDict):
     """Selected work that a repair does not include."""
 
@@ -6157,12 +6214,14 @@ class LogMatch(TypedDict):
     is_truncated: bool
     """Whether the line is longer than `text`, which has at most 10,000 bytes."""
     execution_id: str
+    job: str
+    """The run's job, as `namespace/name`."""
     attempt: int
     scheduled_time: str
 
 
 class LogMatches(TypedDict):
-    """The matching lines in the logs of some of a job's runs, newest run first."""
+    """The matching lines in the logs of some runs, newest run first."""
 
     matches: list[LogMatch]
     runs_searched: int
@@ -6759,6 +6818,10 @@ class NightRequest(TypedDict):
     """Let a job start before the end of one that it now follows. By default, the plan keeps the
     order that the present start times imply.
     """
+    allow_cached: NotRequired[bool]
+    """Accept the plan of your same request in the last hour, unless a job or resource has
+    changed or runs were imported since.
+    """
 
 
 class NightRun(TypedDict):
@@ -6954,6 +7017,7 @@ class Overview(TypedDict):
     timeline: list[dict[str, Any]]
     jobs_total: int
     jobs_enabled: int
+    latest_result: NotRequired[LatestResult | None]
 
 
 class OwnedResource(TypedDict):
@@ -8039,6 +8103,8 @@ class RankedRecommendations(TypedDict):
     """
 
     recommendations: list[RankedRecommendation]
+    dismissed: NotRequired[list[RankedRecommendation]]
+    """Up to 500 dismissed recommendations that would otherwise be listed."""
     analyzed: int
     """Number of jobs that were analyzed."""
     truncated: bool
@@ -8936,7 +9002,7 @@ class ReplayedNights(TypedDict):
 
 
 class Report(TypedDict):
-    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
+    """A grid of saved queries and charts of runs, which can be exported and scheduled."""
 
     kind: str
     version: int
@@ -8957,6 +9023,8 @@ class Report(TypedDict):
     """The heading that readers see."""
     description: NotRequired[str]
     """A free-text description."""
+    period: NotRequired[str]
+    """The period with which the console opens it, such as 30d, month or previous-month."""
     whole_days: NotRequired[bool]
     """Whether the default period, and scheduled weeks, end at midnight."""
 
@@ -9003,8 +9071,10 @@ class ReportPart(TypedDict):
     """A job's latest file, instead of a query."""
     parameters: NotRequired[dict[str, str | int | float | bool | None]]
     """Values for the query's parameters."""
-    show: NotRequired[Literal["all", "table", "chart", "figures"]]
-    """The display. `figures` turns the first row into headline figures."""
+    show: NotRequired[Literal["all", "table", "chart", "figures", "number"]]
+    """The display. `figures` turns the first row into headline figures. `number` is a tile with
+    a query's first value, or with a view's measure over the whole period.
+    """
     title: NotRequired[str]
     """The heading that readers see."""
     text: NotRequired[str]
@@ -9022,7 +9092,7 @@ class ReportPart(TypedDict):
 
 
 class ReportRequest(TypedDict):
-    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
+    """A grid of saved queries and charts of runs, which can be exported and scheduled."""
 
     name: str
     namespace: NotRequired[str]
@@ -9032,6 +9102,8 @@ class ReportRequest(TypedDict):
     """The heading that readers see."""
     description: NotRequired[str]
     """A free-text description."""
+    period: NotRequired[str]
+    """The period with which the console opens it, such as 30d, month or previous-month."""
     whole_days: NotRequired[bool]
     """Whether the default period, and scheduled weeks, end at midnight."""
 
@@ -9044,6 +9116,7 @@ class ReportRequestPatch(TypedDict):
     queries: NotRequired[list[ReportPart] | None]
     title: NotRequired[str | None]
     description: NotRequired[str | None]
+    period: NotRequired[str | None]
     whole_days: NotRequired[bool | None]
 
 
@@ -10068,6 +10141,12 @@ class RunView(TypedDict):
     """The measure on the x axis of a scatter plot."""
     previous: NotRequired[bool]
     """Whether to overlay the previous period."""
+    interval: NotRequired[Literal["", "minute", "hour", "day", "week"]]
+    """The time that each value of a series summarizes. By default, it follows from the period."""
+    top: NotRequired[int]
+    """How many groups are shown, from the highest. The default is as many as are readable."""
+    scale: NotRequired[Literal["", "linear", "log"]]
+    """The value axis of a series of durations. By default, a wide range is logarithmic."""
 
 
 class CommentAdded(TypedDict):
@@ -11728,6 +11807,36 @@ class Transferred(TypedDict):
 
     requested: str | None
     leader: str | None
+
+
+class Trend(TypedDict):
+    """A job's measure over time. Times are local, and each is the start of an interval."""
+
+    job_id: str
+    job: str
+    measure: str
+    title: str
+    unit: str
+    times: list[str]
+    values: list[float]
+    value: float
+    """The median of the values, or of those during the anomaly."""
+    anomaly_id: str
+    """Empty if the measure has no anomaly."""
+    since: str | None
+    """The interval in which the anomaly began."""
+    until: str | None
+    """The interval in which it ended, if it is over."""
+    before: float | None
+    """The median of the values before it."""
+    usual: list[float] | None
+    """The range that holds 90% of those values."""
+
+
+class Trends(TypedDict):
+    """The values of small charts."""
+
+    trends: list[Trend]
 
 
 class Trial(TypedDict):

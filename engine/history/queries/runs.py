@@ -38,6 +38,7 @@ _COLUMNS: Final = expand(
 _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
 _SORT_COLUMNS: Final = {
     "scheduled_time": "scheduled_time",
+    "completed_at": "completed_at",
     "job_name": "job_name",
     "attempts": "attempts",
     "duration": "if(status = 'skipped', NULL, duration_ms)",

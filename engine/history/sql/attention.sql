@@ -15,7 +15,10 @@ SELECT
 FROM {all_runs}
 WHERE completed_at >= make_timestamp($since) AND completed_at <= make_timestamp($until)
     AND (is_failure OR (is_success AND lateness_ms > $late_ms))
-    AND job_id NOT IN (SELECT job_id FROM job_versions WHERE change = 'deleted')
+    AND job_id NOT IN (
+        SELECT job_id FROM job_versions WHERE change IN ('created', 'deleted')
+        GROUP BY job_id HAVING arg_max(change, raft_index) = 'deleted'
+    )
 GROUP BY job_id, problem
 QUALIFY problem = 'failing' OR row_number() OVER (PARTITION BY problem ORDER BY runs DESC, last_us DESC, job_id) <= $most
 ORDER BY last_us DESC, job_id

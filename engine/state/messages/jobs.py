@@ -38,6 +38,7 @@ class NewJob(Record, frozen=True, kw_only=True):
         by_calendar: the calendar version used to compute `next_us`, or 0 without a calendar.
         generation: the schedule generation of the same job in other regions.
         ping_key: as in `Job`.
+        version: above 1 if a deleted job is restored, so that its versions continue.
     """
 
     id: JobId
@@ -49,8 +50,10 @@ class NewJob(Record, frozen=True, kw_only=True):
     ping_key: str = ""
     review: Review | None = None
     secret_holders: tuple[SecretHolder, ...] | None = None
+    version: int = 1
 
 
+RESTORED: Final = (7, "restoring a deleted job")
 SECRET_HOLDERS: Final = (6, "a record of who entered a secret")
 REVIEWS: Final = (5, "reviews of job versions")
 SHARED: Final = (3, "jobs that several regions share")
@@ -72,6 +75,7 @@ def _level_of_write(write: NewJob | UpdateJob, *, is_shared: bool) -> tuple[int,
     """Return the highest log format level that a saved job needs, and the feature that needs it."""
     features = (
         (SHARED, is_shared),
+        (RESTORED, isinstance(write, NewJob) and write.version > 1),
         (PING_KEYS, write.ping_key),
         (REVIEWS, write.review),
         (SECRET_HOLDERS, write.secret_holders is not None),

@@ -144,7 +144,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             id=new.id,
             spec=new.spec,
             enabled=new.enabled,
-            version=1,
+            version=new.version,
             generation=new.generation,
             created_at=context.at,
             updated_at=context.at,

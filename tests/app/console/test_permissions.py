@@ -7,7 +7,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console import login
-from app.console.navigation import find_pages, is_offered
+from app.console.navigation import chosen_tab, find_pages, is_offered
 from app.console.session import WHO, Console
 
 SOME = {"job:read": {"namespaces": ["web"]}, "job:create": {"everywhere": True, "except": ["pay"]}}
@@ -21,7 +21,12 @@ def console(monkeypatch: pytest.MonkeyPatch) -> Console:
 
 
 def offered_pages(console: Console) -> set[str]:
-    return {entry.path for entry in find_pages() if is_offered(entry.page, console)}
+    return {
+        part.path
+        for entry in find_pages()
+        for part in (entry, *entry.tabs)
+        if is_offered(part, console)
+    }
 
 
 def test_actions_without_permission_are_not_offered(console: Console) -> None:
@@ -48,8 +53,25 @@ def test_menu_lists_only_permitted_pages(console: Console) -> None:
     assert not {"policies", "audit", "compliance", "secrets", "namespaces"} & offered_pages(console)
 
 
+def test_a_page_opens_on_the_first_tab_that_the_user_may_see(
+    console: Console, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(st, "query_params", {})
+    st.session_state[WHO] = {"name": "ann", "permissions": {"rule:read": {"everywhere": True}}}
+    assert {"alerts", "rules"} <= offered_pages(console)
+    assert not {"channels", "on_call", "integrations"} & offered_pages(console)
+    tabs = next(entry.tabs for entry in find_pages() if entry.path == "alerts")
+    assert chosen_tab(tabs, console).path == "rules"
+    st.query_params["tab"] = "channels"  # which then says what permission is missing
+    assert chosen_tab(tabs, console).page.needs == "channel:read"
+
+
 def test_menu_hides_compliance_without_authentication(console: Console) -> None:
-    every = {page.page.needs: {"everywhere": True} for page in find_pages()}
+    every = {
+        part.page.needs: {"everywhere": True}
+        for entry in find_pages()
+        for part in (entry, *entry.tabs)
+    }
     st.session_state[WHO] = {"name": "anonymous", "permissions": every}
     assert {"people", "policies", "namespaces"} <= offered_pages(console)
     assert "compliance" not in offered_pages(console)

@@ -42,13 +42,13 @@ def test_time_zone_is_chosen_by_a_url_parameter(chosen: str | None, shown: str) 
 @pytest.mark.parametrize(
     ("chosen", "shown"),
     [
-        ("mine", ["2026-11-25 15:30:00", "2026-11-25 15:30:00", "times in Europe/Berlin"]),
-        ("UTC", ["2026-11-25 14:30:00", "2026-11-25 14:30:00", "times in UTC"]),
+        ("mine", ["Wed 25 Nov 2026, 15:30", "Wed 25 Nov 2026, 15:30", "times in Europe/Berlin"]),
+        ("UTC", ["Wed 25 Nov 2026, 14:30", "Wed 25 Nov 2026, 14:30", "times in UTC"]),
         (
             "job",
             [
-                "2026-11-25 23:30:00 Asia/Tokyo",
-                "2026-11-25 15:30:00 Europe/Berlin",
+                "Wed 25 Nov 2026, 23:30 Asia/Tokyo",
+                "Wed 25 Nov 2026, 15:30 Europe/Berlin",
                 "times in each job's zone",
             ],
         ),

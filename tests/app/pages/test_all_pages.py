@@ -69,7 +69,7 @@ def test_detail_page_without_an_id_points_to_the_list(node: PageNode, name: str)
 @pytest.mark.usefixtures("filled")
 def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     node.create_job("tagged", tags={"team": "data"})
-    app = node.pages.open("pauses.pauses")
+    app = node.pages.open("jobs.jobs", jobs_state="paused")
     app.selectbox(key="pause_kind").set_value("tag").run()
     app.selectbox(key="pause_tag").set_value("team:data").run()
     press(app, "Pause for 1 hour")

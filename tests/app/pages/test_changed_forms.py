@@ -208,7 +208,12 @@ def test_a_url_is_not_saved_as_the_next_missing_connection(module_pages: Pages) 
 
 def test_a_pause_does_not_end_another(module_pages: Pages) -> None:
     pauses = module_pages.client.pauses
-    at = module_pages.open("pauses.pauses").selectbox(key="pause_kind").set_value("all").run()
+    at = (
+        module_pages.open("jobs.jobs", jobs_state="paused")
+        .selectbox(key="pause_kind")
+        .set_value("all")
+        .run()
+    )
     theirs = pauses.create({"scope": "all", "note": "theirs"})
     assert not press(at, "Pause for 1 hour").exception
     assert theirs in pauses.list()["pauses"]

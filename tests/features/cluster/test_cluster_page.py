@@ -18,6 +18,7 @@ from tests.kit.page_node import (
     press,
     texts,
 )
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
@@ -52,7 +53,7 @@ def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
     assert plain(alarm) in app.error[0].value
     assert "(manual?topic=operations/recovery&section=disk-failures)" in app.error[0].value
     assert "The clock was adjusted by -90 s while this node was the leader" in app.warning[0].value
-    assert list(app.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
+    assert table_of(app, "cluster_nodes")["Clock offset"] == ["+0.000 s", "-1.500 s", "–"]
 
 
 def test_a_joining_node_is_shown_and_can_be_chosen_for_removal(node: PageNode) -> None:

@@ -19,15 +19,16 @@ from tests.kit.tables import table_of
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 ERROR_LINE = "pg_dump: error: could not write to output file: No space left on device"
-NOT_ABOUT_THE_DEMO = {"people", "import_wizard", "live"}
-"""Tabs that show users, a form, or only what happens while they are open."""
-USED_KINDS = {"bin", "subscription", "policy"}
-"""The demo has resources of these kinds, so their tabs are no longer under More."""
+NOT_ABOUT_THE_DEMO = {
+    *("people", "on_call", "depots", "repositories", "plugins"),
+    *("regions", "conflicts", "fleet", "experiments"),
+}
+"""Tabs that show users, or features for which the demo has no resources."""
 TABS = {
-    entry.path: entry.render.__module__.removeprefix("pages.")
+    tab.path: tab.render.__module__.removeprefix("pages.")
     for entry in find_pages()
-    if not (entry.page.hidden or entry.page.with_logins or entry.path in NOT_ABOUT_THE_DEMO)
-    and (not entry.page.tab_once_used or USED_KINDS.intersection(entry.page.tab_once_used))
+    for tab in entry.tabs or (entry,)
+    if not (tab.page.hidden or tab.page.with_logins or tab.path in NOT_ABOUT_THE_DEMO)
 }
 
 

@@ -98,7 +98,7 @@ def test_a_run_that_ends_before_it_is_cancelled_is_reported(node: PageNode) -> N
 def test_only_the_selected_pauses_end(node: PageNode) -> None:
     for name in "ab":
         node.client.pauses.create({"scope": f"tag:{name}=x"})
-    drawn = table_of(node.pages.open("pauses.pauses"), "pauses")
+    drawn = table_of(node.pages.open("jobs.jobs", jobs_state="paused"), "pauses")
     node.client.pauses.create({"scope": "tag:c=x"})
     press(drawn.act("Resume"), "End 2 pauses")
     pauses = node.client.pauses.list(past=True)["pauses"]

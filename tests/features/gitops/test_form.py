@@ -12,6 +12,7 @@ from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.page_node import field, press, unescaped_texts
 from tests.kit.repositories import job
 from tests.kit.sizes import sampled
+from tests.kit.tables import table_of
 
 URL = "Repository URL ∗"
 
@@ -42,7 +43,7 @@ def test_a_private_repository_is_tested_before_it_is_saved(pages: Pages, tmp_pat
         field(at, "Password").set_value(TOKEN).run()
         press(press(at, "Create"), "Test connection")
         assert not at.error
-        assert at.dataframe[0].value["resource"].tolist() == ["job/default/a"]
+        assert table_of(at, "form_plan")["Resource"] == ["job/default/a"]
         assert not [*pages.client.repositories.list(), *pages.client.jobs.list()]
 
         press(at, "Save and sync")

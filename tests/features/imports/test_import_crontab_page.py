@@ -15,6 +15,7 @@ from tests.kit.page_node import (
     press,
     texts,
 )
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
@@ -35,7 +36,7 @@ def newest_job(node: PageNode) -> Any:
 
 
 def results(app: AppTest) -> list[str]:
-    return [result for (result,) in app.dataframe[0].value["result"]]
+    return table_of(app, "import_items")["Result"]
 
 
 def run_on(app: AppTest, runner: str) -> AppTest:
@@ -96,7 +97,7 @@ def test_an_ambiguous_file_needs_its_kind_and_then_shows_its_user(node: PageNode
     app.text_input(key="import_host").set_value("mon1").run()
     assert "may or may not have a user" in app.error[0].value
     app.segmented_control(key="import_kind").set_value("system").run()
-    assert [*app.dataframe[0].value["runs"]] == ["as munin on the worker host=mon1"]
+    assert table_of(app, "import_items")["Runs"] == ["as munin on the worker host=mon1"]
 
 
 def test_an_edited_file_updates_its_job(node: PageNode) -> None:

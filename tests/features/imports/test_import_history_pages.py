@@ -12,6 +12,7 @@ from app.client.errors import Unreachable
 from pages.imports.history import FIELDS
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import Pages
+from tests.kit.tables import table_of
 
 PAGE = "imports.import_wizard"
 CSV = (
@@ -72,16 +73,18 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
         "end": "completed_at",
         "state": "status",
     }
-    table = at.dataframe[0].value
-    assert table["job"].tolist() == ["orders", ""]
-    assert "tomorrow" in table["problem"][1]
+    table = table_of(at, "import_rows")
+    assert table["Job"] == ["orders", ""]
+    assert "tomorrow" in table["Problem"][1]
     assert at.text_input[0].value == "old"
 
     press(at, "Dry run")
     assert counts(at) == ["1", "0", "1"]
-    assert at.dataframe[1].value["line"].tolist() == [3]
+    assert table_of(at, "import_refusals")["Line"] == ["3"]
     assert "nothing was written" in page_text(at)
-    assert at.dataframe[2].value.to_numpy().tolist() == [["orders", "", "no job found", 1]]
+    assert [row["cells"] for row in table_of(at, "import_job_matches").data["rows"]] == [
+        ["orders", "", "no job found", 1]
+    ]
 
     press(at, "Import")
     assert counts(at) == ["1", "0", "1"], "the row is not a duplicate, so it was not written before"
@@ -155,18 +158,18 @@ def test_a_connection_error_is_shown(
 def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None:
     text = CSV.replace("orders", "Köln")
     at = upload(page, text.encode("utf-16"))
-    assert at.dataframe[0].value["job"][0] == "Köln"
+    assert table_of(at, "import_rows")["Job"][0] == "Köln"
     at = upload(page, text.encode("cp1252"), "other.csv")
-    assert "is not UTF-8" in at.dataframe[0].value["problem"][0]
+    assert "is not UTF-8" in table_of(at, "import_rows")["Problem"][0]
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     at = encoding.set_value("cp1252").run(timeout=30)
-    assert at.dataframe[0].value["job"][0] == "Köln"
+    assert table_of(at, "import_rows")["Job"][0] == "Köln"
 
 
 def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> None:
     rows = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,UNSTABLE\na,1,03/04/2026,Yellow\n"
     at = press(upload(page, f"task,start,end,state\n{rows}", "words.csv"), "Dry run")
     assert "UNSTABLE as failed (1)" in page_text(at)
-    hints = at.dataframe[1].value["hint"].tolist()
+    hints = table_of(at, "import_refusals")["Hint"]
     assert "specify the order of day and month under Value formats" in hints
     assert "map it under Value formats" in hints

@@ -10,6 +10,7 @@ from tests.contract.importers import eventbridge
 from tests.features.imports.test_import_history_pages import page_text, press, upload
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import field
+from tests.kit.tables import table_of, tables_of
 
 PAGE = "imports.import_wizard"
 UNITS = """
@@ -39,7 +40,7 @@ def test_the_export_command_is_shown_and_an_unreadable_file_is_refused(module_pa
     assert not at.error
     upload(at, "a: [", "a.yaml")
     assert "a.yaml" in at.error[0].value.replace("\\", "")
-    assert not at.dataframe
+    assert not tables_of(at)
 
 
 @pytest.mark.main_path
@@ -48,7 +49,7 @@ def test_items_are_previewed_before_jobs_are_created(module_pages: Pages) -> Non
     at = upload(module_pages.open(PAGE, source="systemd"), BACKUP + AT_BOOT, "units.txt")
     assert "does not allow commands" in at.warning[0].value
     choose_host(at)
-    assert at.dataframe[0].value["result"].tolist() == [["new job"], ["cannot be imported"]]
+    assert table_of(at, "import_items")["Result"] == ["new job", "cannot be imported"]
     assert not [*client.jobs.list(namespace="default")]
     press(at, "Import 1 job")
     assert "db1" in str(client.jobs.read("default/backup")["dispatch"])
@@ -64,9 +65,9 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     at = module_pages.open(PAGE, source="systemd")
     field(at, "Namespace").set_value("edited")
     upload(choose_host(at), UNITS.format(time="04:00", description="Full backup"), "units.txt")
-    rows = at.dataframe[1].value
-    assert rows["taken from"].tolist() == ["the file", "Chronos"]
-    assert rows.loc[1, ["field", "in Chronos", "in the file"]].tolist() == [
+    rows = table_of(at, "import_fields")
+    assert rows["Taken from"] == ["the file", "Chronos"]
+    assert [rows[title][1] for title in ("Field", "In Chronos", "In the file")] == [
         "schedule",
         "0 3 * * *",
         "0 4 * * *",

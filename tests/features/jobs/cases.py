@@ -18,6 +18,7 @@ CASES = {
     "list_versions": Case("jobs/$job/versions"),
     "read_version": Case("jobs/$job/versions/1"),
     "roll_back": Case("jobs/$new_edited_job/rollback/1"),
+    "restore_job": Case("jobs/$new_deleted_job/restore"),
     "act_on_many": Case("bulk", {"do": "enable", "jobs": ["$new_job"]}),
     "preview_schedule": Case("schedules/preview?schedule=@daily"),
     "job_stats": Case("jobs/$job/stats"),
@@ -26,10 +27,12 @@ CASES = {
     "read_statistics": Case("jobs/$job/statistics"),
 }
 
-WITHOUT_INPUT = ("list_batches", "list_groups", "list_jobs")
+WITHOUT_INPUT = ("list_batches", "list_deleted_jobs", "list_groups", "list_jobs")
 
 PAGES = [
     ("jobs.jobs", {}),
+    ("jobs.jobs", {"jobs_state": "deleted"}),
+    ("jobs.jobs", {"jobs_type": "workflows"}),
     ("jobs.job", {"id": "$job"}),
     ("jobs.job", {"id": "$job", "job_tab": "Runs", "runs_view": "Statistics"}),
     ("jobs.job", {"id": "$job", "job_tab": "Runs", "runs_view": "Troubleshoot"}),

@@ -61,7 +61,7 @@ def test_form_and_yaml_are_views_of_one_draft(node: PageNode) -> None:
 
 
 def test_former_url_opens_the_yaml(node: PageNode) -> None:
-    node.pages.open("jobs.job_text", id="job_1")
+    node.pages.open("job_text", id="job_1")
     assert node.pages.went[-1] == ("editor", {"id": "job_1", "view": "YAML"})
 
 

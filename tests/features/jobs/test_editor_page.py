@@ -22,6 +22,7 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
+from tests.kit.tables import tables_of
 
 pytestmark = pytest.mark.slow
 
@@ -206,7 +207,7 @@ def test_job_that_nothing_can_run_shows_the_remedy_instead_of_run_times(
         assert remedy in texts(app)
         assert "All policies allow" not in texts(app)
         assert "-badge[in " not in texts(app)
-        assert not app.dataframe
+        assert "editor_next" not in tables_of(app)
 
 
 def test_command_job_has_no_warning_where_commands_are_allowed(tmp_path: Path) -> None:

@@ -56,6 +56,31 @@ def test_a_bulk_action_is_confirmed_and_applies_to_the_rows_that_were_drawn(node
     assert jobs[1]["id"] not in table_of(app, "jobs").ids
 
 
+def test_deleted_jobs_return_with_undo_or_from_their_filter(node: PageNode) -> None:
+    ids = [node.create_job(name, namespace="undone")["id"] for name in "ab"]
+    app = press(jobs_table(node, ns="undone").act("Delete"), "Delete · 2 jobs")
+    assert listed(app) == []
+    assert table_of(press(app, "Undo"), "jobs").ids == ids
+
+    node.client.jobs.delete(ids[0])
+    app = node.pages.open("jobs.jobs", ns="undone", jobs_state="deleted")
+    press(table_of(app, "deleted_jobs").act("Restore"), "Restore 1 job")
+    assert table_of(app, "deleted_jobs").ids == []
+    assert jobs_table(node, ns="undone").ids == ids
+
+
+def test_the_list_opens_on_its_answer_with_trouble_first(node: PageNode) -> None:
+    node.create_job("a-off", namespace="trouble")
+    node.create_job("b-fine", namespace="trouble", enabled=True)
+    node.finished_run(node.create_job("c-broken", namespace="trouble", enabled=True))
+    app = node.pages.open("jobs.jobs", ns="trouble")
+    assert listed(app) == ["c-broken", "b-fine", "a-off"]
+    assert "1 of 3 jobs is failing." in unescaped_texts(app)
+    runs = node.pages.open("executions.executions", ns="trouble")
+    assert "One run has ended, with the status failed." in unescaped_texts(runs)
+    assert table_of(runs, "runs").data["sort"] == "-completed_at"
+
+
 def test_bulk_change_is_previewed_applied_and_undone(node: PageNode) -> None:
     job = node.create_job("moved", namespace="changed")
     app = jobs_table(node, ns="changed").act("Change")
@@ -93,14 +118,17 @@ def test_paused_jobs_are_marked_and_resumed_together(node: PageNode) -> None:
         "Pause for 1 hour · 2 jobs",
     )
     drawn = jobs_table(node, ns="resume")
-    assert [cell[-1][:12] for cell in drawn.texts("Health")] == [*["Paused until"] * 2, "healthy"]
+    assert [cell[0].get("tooltip", "")[:12] for cell in drawn.parts("Health")] == [
+        *["Paused until"] * 2,
+        "",
+    ]
     app = drawn.act("Resume")
     for job in jobs[1:]:
         node.client.pauses.create({"scope": f"job:{job['id']}", "note": "do not run"})
     assert "resume/b** has another pause" in texts(press(app, "Resume · 2 jobs"))
     pauses = node.client.pauses.list(past=True)["pauses"]
     assert [pause["until"] for pause in pauses if pause["note"]] == [None, None]
-    assert table_of(app, "jobs")["Health"] == ["healthy", "paused", "paused"]
+    assert table_of(app, "jobs")["Health"] == ["paused", "paused", "healthy"]
 
 
 def test_one_selected_job_runs_with_its_inputs_and_a_selection_is_exported(node: PageNode) -> None:
@@ -125,9 +153,9 @@ def test_a_row_and_the_job_page_show_an_anomaly_and_all_recent_runs(node: PageNo
     row = jobs_table(node, ns="hub")
     assert row.texts("Health") == [["healthy", "anomaly"]]
     assert row.links("Health") == [("anomalies", {"finding": finding.id})]
-    ((bars, summary),) = row.parts("Recent runs")
+    ((bars,),) = row.parts("Recent runs")
     assert {bar["link"]["params"]["id"] for bar in bars["bars"]} == set(runs)
-    assert summary["text"].startswith("50%")
+    assert bars["text"].startswith("1 of the last 2 runs succeeded")
     press(node.pages.open("jobs.job", id=job["id"]), "Open the anomaly")
     assert node.pages.went[-1] == ("anomalies", {"finding": finding.id})
 
@@ -141,16 +169,16 @@ def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
     assert listed(app) == ["second", "first"]
 
 
-def test_the_line_below_a_name_says_what_the_job_does(node: PageNode) -> None:
+def test_the_tooltip_of_a_name_says_what_the_job_does(node: PageNode) -> None:
     fields = {"namespace": "purposes", "tags": {"chronos-demo": "true"}}
     command = {"type": "command", "command": {"run": "cd /srv\n./backup.sh"}}
     node.create_job("a", description="Sends the invoices.", **fields)
     node.create_job("b", webhook={"url": "https://example.com/sync", "method": "POST"}, **fields)
     node.create_job("c", dispatch=command, **fields)
-    assert [cell[1] for cell in jobs_table(node, ns="purposes").texts("Job")] == [
-        "purposes · Sends the invoices.",
-        "purposes · POST example.com/sync",
-        "purposes · cd /srv ./backup.sh",
+    assert [cell[0]["tooltip"] for cell in jobs_table(node, ns="purposes").parts("Job")] == [
+        "a\nSends the invoices.",
+        "b\nPOST example.com/sync",
+        "c\ncd /srv ./backup.sh",
     ]
 
 
@@ -241,7 +269,7 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
             "jobs.job", id=job, job_tab="Runs", runs_view="Troubleshoot", why_at="after lunch"
         )
     assert "is not a time" in texts(app)
-    assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
+    assert app.selectbox(key="why_at").options[-1] == "Wed 25 Nov 2026, 14:30"
     times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
     assert times == [None, AT, AT, AT, AT]
 
@@ -264,7 +292,7 @@ def test_upcoming_lists_the_enabled_jobs_of_the_namespace_by_next_run(node: Page
     for name, schedule in schedules.items():
         node.create_job(name, namespace="soon", schedule=schedule, enabled=True)
     node.create_job("disabled", namespace="soon", enabled=False)
-    node.pages.open("jobs.upcoming")
+    node.pages.open("upcoming")
     page, params = node.pages.went[-1]
     assert table_of(node.pages.open(f"jobs.{page}", ns="soon", **params), "jobs")["Job"] == [
         "b-sooner",
@@ -324,7 +352,9 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
             job["id"], {"from": AT, "until": "2026-11-27T00:00:00Z", "which": "all"}
         )
         node.client.pauses.jobs({"scope": f"job:{job['id']}"})
-    assert table_of(node.pages.open("pauses.pauses", ns="east"), "pauses")["Scope"] == ["east/held"]
+    assert table_of(node.pages.open("jobs.jobs", jobs_state="paused", ns="east"), "pauses")[
+        "Scope"
+    ] == ["east/held"]
     assert table_of(node.pages.open("work.work", ns="east"), "repairs")["Work"] == ["east/held"]
 
 

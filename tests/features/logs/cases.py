@@ -8,5 +8,6 @@ CASES = {
     "download_log": Case("executions/$run/logs/download"),
     "read_new_lines": Case("executions/$run/logs/new-lines"),
     "read_output": Case("executions/$run/output"),
+    "search_all_logs": Case("logs?pattern=a"),
     "search_job_logs": Case("jobs/$job/logs?pattern=a"),
 }

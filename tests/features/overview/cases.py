@@ -12,5 +12,5 @@ WITHOUT_INPUT = (
 PAGES = [
     ("overview.overview", {}),
     ("overview.timeline", {}),
-    ("overview.live", {}),
+    ("executions.executions", {"executions_live": "true"}),
 ]

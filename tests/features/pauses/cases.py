@@ -10,5 +10,5 @@ CASES = {
 WITHOUT_INPUT = ("list_pauses",)
 
 PAGES = [
-    ("pauses.pauses", {}),
+    ("jobs.jobs", {"jobs_state": "paused"}),
 ]

@@ -15,6 +15,7 @@ from tests.kit.fixtures.pages import Pages
 from tests.kit.modules import constant_plugin
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 
 def compiled_module(node: ServedNode) -> bytes:
@@ -48,13 +49,13 @@ def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
         usage.add("sign", 1, "request", PluginCallResult(fault="it was *stopped*", took_us=2_400))
     usage.note("sign", {"signed": 11_995}, {})
     at = module_pages.open("plugins.plugins")
-    costs = at.dataframe[0].value.iloc[0]
-    assert (costs["when"], costs["p99_us"]) == ("a request is sent", 2_400)
-    assert costs["calls"] == CONSECUTIVE_ERRORS_MAX
+    costs = table_of(at, "plugin_calls")
+    assert (costs["When"], costs["99th percentile"]) == (["a request is sent"], ["2,400 µs"])
+    assert costs["Calls"] == [str(CONSECUTIVE_ERRORS_MAX)]
     assert at.metric[0].value == "11,995"
     assert "not called until" in at.warning[0].value
     assert r"it was \*stopped\*" in texts(at), "a module's output is not rendered as Markdown"
-    assert "pulsar" in at.dataframe[1].value.to_string()
+    assert "pulsar" in str(table_of(at, "extensions").data["rows"])
     at.toggle[0].set_value(False).run(timeout=30)
     assert not client.plugins.read("sign")["enabled"]
 

@@ -95,8 +95,8 @@ def test_a_conflict_is_resolved_with_one_click(
     edit = body_of(view.job("default/load")) | {"schedule": "@daily"}
     conflict = record_conflict(module_node.door, edit)
     at = module_pages.open("regions.conflicts", conflict=conflict)
-    (table,) = (frame.value for frame in at.dataframe if "current" in frame.value)
-    assert table.loc["schedule"].tolist() == ["@hourly", "@daily"]
+    rows = [row["cells"] for row in table_of(at, "conflict_fields").data["rows"]]
+    assert ["schedule", "@hourly", "@daily"] in rows
     job = module_pages.client.jobs.read("default/load")
     module_pages.client.jobs.patch(job["id"], {"schedule": "@weekly"}, if_match=job["version"])
     press(at, "Apply the edit in ap")

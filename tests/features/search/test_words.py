@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from app.features.search.destinations import ACTIONS, palette_destinations
+from app.console.former_pages import FORMER_PAGES
+from app.features.search.destinations import ACTIONS, VIEWS, palette_destinations
 from app.features.search.words import query_words, score
 
 
@@ -40,10 +41,21 @@ def test_a_new_page_is_discovered_automatically(tmp_path: Path) -> None:
     )
     (tmp_path / "detail.py").write_text('PAGE = Page("Detail", "i", 1, "Build", hidden=True)\n')
     (page,) = [
-        destination for destination in palette_destinations(tmp_path) if destination not in ACTIONS
+        destination
+        for destination in palette_destinations(tmp_path)
+        if destination not in ACTIONS + VIEWS
     ]
     assert (page.title, page.page, page.keywords) == ("Costs", "costs", "money")
     assert page.detail == "What runs cost."
+
+
+@pytest.mark.parametrize(
+    ("title", "path"),
+    [("Workers", "workers"), ("Cold storage", "depots"), ("Pauses", "pauses"), ("Live", "live")],
+)
+def test_a_merged_page_is_found_by_its_former_name(title: str, path: str) -> None:
+    (found,) = (entry for entry in palette_destinations() if entry.title == title)
+    assert (found.page, found.params) == (FORMER_PAGES[path].page, FORMER_PAGES[path].params)
 
 
 def test_the_pages_of_the_console_are_found() -> None:

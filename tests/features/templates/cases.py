@@ -19,8 +19,7 @@ WITHOUT_INPUT = ("list_instances", "list_templates")
 
 PAGES = [
     ("templates.marketplace", {}),
-    ("templates.installed", {}),
+    ("templates.marketplace", {"market_view": "Installed"}),
     ("templates.template", {"ref": "notification/slack-message"}),
     ("templates.template", {"job": "$installed_job"}),
-    ("templates.upgrade", {"id": "$installed_job"}),
 ]

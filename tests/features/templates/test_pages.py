@@ -12,6 +12,7 @@ from app.sdk.chronos_client.calls import Templates
 from tests.features.templates.test_api import HOOK, custom_template
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts, unescaped_texts
+from tests.kit.panels import panel_params
 
 SLACK = "notification/slack-message"
 DIGEST = "reporting/sales-digest"
@@ -29,35 +30,27 @@ def labelled(elements, label: str):
     return element
 
 
-def test_empty_results_show_a_notice(pages: Pages) -> None:
-    assert "No template matches" in texts(pages.open("templates.marketplace", market_q="zzz"))
-    at = pages.open("templates.installed")
+def test_an_empty_list_of_installed_jobs_says_so(pages: Pages) -> None:
+    at = pages.open("templates.marketplace", market_view="Installed")
     assert "Nothing installed yet" in texts(at)
 
 
-def test_the_former_url_of_installed_jobs_redirects(module_pages: Pages) -> None:
-    module_pages.open("templates.marketplace", market_view="Installed")
-    assert module_pages.went == [("installed", {})]
-
-
 def test_templates_are_filtered_and_their_cards_link_to_them(module_pages: Pages) -> None:
-    at = module_pages.open(
-        "templates.marketplace", market_q="slack", market_category="notification"
-    )
-    labelled(at.button, "Slack message").click().run()
-    assert module_pages.went == [("template", {"ref": SLACK})]
-    at = module_pages.open(
-        "templates.marketplace", market_q="slack message", market_category="backup"
-    )
-    assert "No template matches" in texts(at)
+    at = module_pages.open("templates.marketplace", market_category="notification")
+    assert panel_params(at, "Slack message") == [{"ref": SLACK}]
+    assert not panel_params(at, "PostgreSQL backup")
+
+
+def test_everyday_words_find_templates(module_pages: Pages) -> None:
+    found = module_pages.client.templates.list(q="website check")["templates"]
+    assert "Check an HTTP endpoint" in [template["title"] for template in found]
 
 
 def test_a_custom_template_links_with_its_namespace(module_pages: Pages) -> None:
     publish_yaml(module_pages.client, custom_template().replace("[sales]", "[ledger]"), "payments")
     at = module_pages.open("templates.marketplace", market_tag="ledger")
     assert "payments" in texts(at)
-    labelled(at.button, "Sales digest").click().run()
-    assert module_pages.went == [("template", {"ref": DIGEST, "namespace": "payments"})]
+    assert panel_params(at, "Sales digest") == [{"ref": DIGEST, "namespace": "payments"}]
 
 
 def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
@@ -66,12 +59,9 @@ def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
     publish_yaml(client, custom_template("1.1.0"), "outdated")
     install_digest(module_pages, "withdrawn")
     client.templates.withdraw("reporting", "sales-digest", namespace="withdrawn")
-    at = module_pages.open("templates.installed")
+    at = module_pages.open("templates.marketplace", market_view="Installed")
     assert "template withdrawn" in texts(at)
-    at.button(key=f"upgrade_{identity}").click().run()
-    assert module_pages.went == [("template", {"job": identity, "version": "newest"})]
-    module_pages.open("templates.upgrade", id=identity)
-    assert module_pages.went[1] == module_pages.went[0], "the former URL leads to the same form"
+    assert panel_params(at, "Upgrade") == [{"job": identity, "version": "newest"}]
 
 
 def test_a_form_is_generated_from_the_variables_and_previewed(module_pages: Pages) -> None:

@@ -12,5 +12,5 @@ WITHOUT_INPUT = ("list_trigger_sources", "list_event_log")
 
 PAGES = [
     ("triggers.triggers", {}),
-    ("triggers.event_log", {}),
+    ("triggers.triggers", {"view": "event_log"}),
 ]

@@ -74,11 +74,11 @@ def test_the_event_log_lists_the_events_of_the_chosen_namespace(module_pages: Pa
         trigger = {"name": "sent", "job": "ship", "event_types": ["parcel.sent"], "filter": wanted}
         client.triggers.create(trigger | {"namespace": namespace})
     client.events.send({"type": "parcel.sent", "data": {}})
-    everywhere = table_of(module_pages.open("triggers.event_log"), "event_log_table")
+    everywhere = table_of(module_pages.open(PAGE, view="event_log"), "event_log_table")
     assert {"shop/sent", "ops/sent"} <= {*everywhere["Trigger"]}
-    log = table_of(module_pages.open("triggers.event_log", ns="ops"), "event_log_table")
+    log = table_of(module_pages.open(PAGE, view="event_log", ns="ops"), "event_log_table")
     assert (log["Trigger"], log["Result"]) == (["ops/sent"], ["ignored"])
-    assert "No events yet" in texts(module_pages.open("triggers.event_log", ns="unused"))
+    assert "No events yet" in texts(module_pages.open(PAGE, view="event_log", ns="unused"))
     assert table_of(module_pages.open(PAGE, ns="shop"), "triggers_table").ids == ["shop/sent"]
 
 

@@ -9,6 +9,7 @@ from streamlit.testing.v1 import AppTest
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 PAGE = "webhook_studio.webhooks"
 HEADERS = {"X-Hub-Signature-256": f"sha256={'0' * 64}", "X-Api-Key": "canary"}
@@ -44,7 +45,8 @@ def test_a_capture_is_shown_redacted_with_its_address(module_pages: Pages, captu
     at = module_pages.open(PAGE, capture=capture_id)
     assert at.code[0].value == client.url + client.bins.read("hooks")["capture_path"]
     assert '"ref": "main"' in at.code[1].value
-    assert ["X-Api-Key", "***"] in at.dataframe[-1].value.to_numpy().tolist()
+    headers = table_of(at, "capture_headers")
+    assert ("X-Api-Key", "***") in zip(headers["Header"], headers["Value"], strict=True)
 
 
 def test_a_signature_is_explained(module_pages: Pages, capture_id: str) -> None:
@@ -76,7 +78,7 @@ def test_a_capture_is_converted_to_a_job(module_pages: Pages, capture_id: str) -
 
 def test_a_capture_is_compared_with_another(module_pages: Pages, capture_id: str) -> None:
     at = opened(module_pages, capture_id, "Compare")
-    assert list(at.dataframe[-1].value["field"]) == ["body.ref"]
+    assert table_of(at, "capture_differences")["Field"] == ["body.ref"]
 
 
 def test_a_new_bin_with_a_signature_scheme_needs_a_secret(module_pages: Pages) -> None:

@@ -49,9 +49,9 @@ def test_marking_as_done_needs_a_note(node):
 def test_former_urls_keep_their_filters(node):
     run = node.finished_run(node.create_job("api", webhook={"url": "https://api.test/"}))
     node.finished_run(node.create_job("other"))
-    node.pages.open("work.dead_letters", dead_target="api.test:443")
+    node.pages.open("dead_letters", dead_target="api.test:443")
     assert listed(node, **node.pages.went[-1][1]).ids == [run]
-    node.pages.open("work.catch_up", job="default/api")
+    node.pages.open("catch_up", job="default/api")
     assert node.pages.went[-1] == ("work", {"work_q": "default/api"})
 
 

@@ -60,43 +60,18 @@ def run_dialog(pages: Pages, workflow: str) -> Any:
     return pages.open_part("jobs.job_actions", "_confirm_run", pages.client.jobs.read(workflow))
 
 
-def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
-    at = pages.open(PAGE)
-    assert "No workflows yet" in unescaped_texts(at)
+def test_workflows_are_a_filter_of_jobs_that_links_to_a_new_one(pages: Pages) -> None:
     create(pages, "nightly")
-    assert not at.run().exception
-    assert table_of(at, "workflows").texts("Workflow") == [["nightly", "default"]]
-    assert "No workflows yet" in unescaped_texts(pages.open(PAGE, ns="ops"))
+    pages.client.jobs.create(
+        {"name": "plain", "schedule": "@daily", "webhook": {"url": "http://a"}}
+    )
+    pages.open(PAGE)
+    assert pages.went == [("jobs", {"jobs_type": "workflows"})]
+    assert table_of(pages.open("jobs.jobs", jobs_type="single jobs"), "jobs")["Job"] == ["plain"]
+    at = pages.open("jobs.jobs", jobs_type="workflows")
+    assert table_of(at, "jobs")["Job"] == ["nightly"]
     press(at, "New workflow")
-    assert pages.went == [("workflow", {"new": "1"})]
-
-
-@pytest.mark.slow
-def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
-    workflow = create(module_pages, "saved")
-    at = module_pages.open(JOB, id=workflow["id"], **EDITOR_PARAMS)
-    assert not at.exception
-    assert written(at) == workflow["source"]
-    edited = workflow["source"].replace("slow", "quick")
-    write(at, edited)
-    press(at, "Save")
-    saved = module_pages.client.workflows.read(workflow["id"])
-    assert (saved["version"], saved["source"]) == (2, edited)
-    assert saved["edges"] == workflow["edges"]
-
-
-@pytest.mark.slow
-def test_name_and_schedule_are_fields_and_a_taken_name_is_reported(module_pages: Pages) -> None:
-    create(module_pages, "taken")
-    at = module_pages.open(PAGE, new="1")
-    write(at, written(at).replace("nodes: {}", "nodes: {wait: {type: join}}"))
-    field(at, "Name").set_value("taken").run()
-    field(at, "Schedule").set_value("0 3 * * *").run()
-    assert "Not saved" in press(at, "Save").error[0].value
-    write(at, written(at).replace("name: taken", "name: free"))
-    assert (field(at, "Name").value, len(at.error)) == ("free", 0)
-    press(at, "Save")
-    assert module_pages.client.workflows.read("default/free")["schedule"] == "0 3 * * *"
+    assert pages.went[-1] == ("workflow", {"new": "1"})
 
 
 def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:

@@ -126,6 +126,11 @@ class Data:
         await self.call(f"jobs/{job}", {"description": "edited"}, "PATCH")
         return job
 
+    async def new_deleted_job(self) -> str:
+        job = await self.new_job()
+        await self.call(f"jobs/{job}", None, "DELETE")
+        return job
+
     async def new_open_run(self) -> str:
         return await self.create("jobs/$new_job/trigger")
 

@@ -26,26 +26,25 @@ function Linked({ link, children, ...props }) {
 }
 
 const PARTS = {
-  text: ({ text, link }) => (
-    <Linked link={link} title={text.length > 24 ? text : undefined}>
+  text: ({ text, link, tooltip }) => (
+    <Linked link={link} title={tooltip ?? (text.length > 24 ? text : undefined)}>
       {text}
     </Linked>
   ),
-  badge: ({ text, link, color }) => (
-    <Linked link={link} class={`badge ${color}`}>
+  badge: ({ text, link, color, tooltip }) => (
+    <Linked link={link} class={`badge ${color}`} title={tooltip}>
       {text}
     </Linked>
   ),
   lines: ({ first, second }, start) => (
     <span class="lines">
       <span>{content(first, start)}</span>
-      <small>{content(second, start)}</small>
+      <span class="muted">{content(second, start)}</span>
     </span>
   ),
-  time: ({ text, time, zone, link }) => (
-    <time class="lines" dateTime={time} title={`${text} ${zone}`}>
-      <Linked link={link}>{relative(time)}</Linked>
-      <small>{text}</small>
+  time: ({ text, time, exact, relative: isRelative, link }) => (
+    <time dateTime={time} title={exact}>
+      <Linked link={link}>{isRelative ? relative(time) : text}</Linked>
     </time>
   ),
   // The bars are a shortcut for the pointer. The job's page lists the same runs for the keyboard.

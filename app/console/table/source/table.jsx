@@ -6,6 +6,7 @@ import { content } from "./cells.jsx"
 import { handleKey } from "./keyboard.js"
 import { useSteadyRows } from "./steady_rows.js"
 import { Toolbar } from "./toolbar.jsx"
+import { useWayBack } from "./way_back.js"
 
 const features = tableFeatures({ rowSelectionFeature, rowSortingFeature })
 const CLOCK_MS = 5000
@@ -51,6 +52,7 @@ export function Table({ data, send, host }) {
     state: { rowSelection, sorting },
     manualSorting: true,
     enableMultiSort: false,
+    enableSortingRemoval: !data.has_default_sort,
     onRowSelectionChange: setRowSelection,
     onSortingChange: (update) => {
       const [order] = update(sorting)
@@ -67,6 +69,7 @@ export function Table({ data, send, host }) {
     setTimeout(() => frame.current?.querySelector("tr[tabindex='0']")?.focus({ preventScroll: true }), DIALOG_CLOSED_MS)
   }, [data.selection])
 
+  const rememberRow = useWayBack(data, frame, send)
   const clear = () => setRowSelection({})
   const isSelectable = data.actions.length > 0
   const tabStop = rows.some(({ id }) => id === focused) ? focused : rows[0]?.id
@@ -78,6 +81,7 @@ export function Table({ data, send, host }) {
         class="frame"
         ref={frame}
         onClick={(event) => (opener.current = event.target.matches(".action"))}
+        onClickCapture={rememberRow}
         onPointerEnter={() => setPointedAt(true)}
         onPointerLeave={() => setPointedAt(false)}
       >
@@ -150,7 +154,7 @@ function Row({ row, send, isSelectable, isCurrent, ...props }) {
   const start = (action) => send({ action, items: [item] })
   const classes = [row.getIsSelected() && "selected", gone && "gone"].filter(Boolean).join(" ")
   return (
-    <tr class={classes} aria-current={isCurrent || undefined} {...props}>
+    <tr class={classes} data-id={row.id} aria-current={isCurrent || undefined} {...props}>
       {isSelectable && (
         <td class="tick">
           <label>
