@@ -174,7 +174,7 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Tile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The size and the origin of a dashboard's section.
+    """The size and the origin of a report's section.
 
     Attributes:
         part: the index of its part in the report's definition.
@@ -221,7 +221,8 @@ class ShownFile(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 class Section(msgspec.Struct, frozen=True, kw_only=True):
     """A titled section of a report, with text, charts, tables and preformatted code.
 
-    Readers see a `leading` section before the others, whatever its position in JSON.
+    Readers see a `leading` section before the others, whatever its position in JSON. If it
+    has a `figure`, its first paragraph says the same in words.
     """
 
     title: str
@@ -232,6 +233,7 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     leading: bool = False
     tile: Tile | msgspec.UnsetType = msgspec.UNSET
     file: ShownFile | msgspec.UnsetType = msgspec.UNSET
+    figure: Figure | msgspec.UnsetType = msgspec.UNSET
 
     @property
     def layout(self) -> Tile:

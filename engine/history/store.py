@@ -161,6 +161,11 @@ class History:
         """Have the rows written whose write was deferred."""
         self._queue.catch_up()
 
+    @property
+    def exported_revision(self) -> int:
+        """The revision of `progress` whose changed rows the Parquet files have, or -1."""
+        return -1 if (exporter := self._exporter) is None else exporter.revision
+
     def refresh_export(self) -> None:
         """Have the rows exported whose export was deferred. Call this before reading the files."""
         if (exporter := self._exporter) is not None:

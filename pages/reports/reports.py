@@ -1,80 +1,222 @@
-"""Console page for viewing reports as dashboards, and for downloading and scheduling them."""
+"""Console page that shows a report as a grid of tiles, and exports, schedules and edits it."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
-from operator import itemgetter
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 import orjson
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
-from app.console.session import Console, show_failure
-from app.console.table import (
-    Column,
-    Link,
-    chosen_id,
-    table,
-    text,
-    when,
-)
+from app.console.panel import parts
+from app.console.session import Console
+from app.console.table import Link
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header, offer_history
-from app.console.widgets.pin import query_tile
+from app.console.widgets.layout import header, more_menu, offer_history
+from app.console.widgets.live import showing_errors
+from app.console.widgets.pin import DEFAULT_PERIOD, PERMISSION, query_tile
 from app.console.widgets.resource_form import (
     ResourceForm,
-    edit_link,
     is_form_open,
-    new_resource_button,
+    new_resource_dialog,
+    open_resource_form,
 )
-from app.console.widgets.run_filter import RunFilter
 from app.console.widgets.time_range import DAY_PRESETS, TimeRange, time_range_control
-from app.features.reports.downloads import generate_report, written_report
-from engine.core.clock import SECOND_US, SystemClock, to_datetime
+from app.features.reports.downloads import generate_report
+from engine.core.clock import SystemClock, to_datetime
+from pages.reports.export import export_report
+from pages.reports.related_pages import related_page
 from pages.reports.report_view import ReportView
-from pages.reports.tile_editor import TileEditor
+from pages.reports.scheduled import scheduled_reports
+from pages.reports.tile_dialogs import add_file, show_open_dialog
+from pages.reports.tile_editor import REPORT, TileEditor, offer_undo
 
 PAGE = Page(
-    "Reports", ":material/summarize:", 0, "Reports", kinds=("report",), keywords="dashboards"
+    "Reports",
+    ":material/summarize:",
+    0,
+    "Reports",
+    kinds=("report",),
+    keywords="dashboards costs money bill price budget spend chargeback finops capacity autoscale "
+    "endpoints targets circuit breaker",
 )
-FORMS = {
-    "html": ("HTML", "html", "text/html"),
-    "pdf": ("PDF", "pdf", "application/pdf"),
-    "xlsx": ("Excel", "xlsx", None),
-    "csv": ("CSV", "csv.zip", "application/zip"),
-    "parquet": ("Parquet", "parquet.zip", "application/zip"),
-}
-TAB = "reports_tab"
-CREATE, SCHEDULED = "Create", "Scheduled"
+DEFAULT_REPORT: Final = "weekly"
+TAB, SCHEDULED = "reports_tab", "Scheduled"
 FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
-"""The URL parameter and value with which earlier releases opened the Scheduled tab."""
-CHOSEN = "report_written"
-REPORT = "report"
-"""The URL parameter that selects a report by its name or, in earlier releases, its title."""
-BUTTONS_MAX = 6
-"""More reports than this are offered in a list."""
-GO_LIVE = "report_go_live"
-LIVE_US = 60 * SECOND_US
+"""The URL parameter and value with which earlier releases opened the scheduled reports."""
+LIVE: Final = "report_live"
+"""The URL parameter that includes today, and refreshes the report every minute."""
+_DOCUMENT: Final = "_report_document"
+
+
+class _Request(NamedTuple):
+    """A report with the period and the filters that the user has chosen."""
+
+    kind: str
+    period: TimeRange
+    filters: dict[str, Any]
+
+    @property
+    def omits_today(self) -> bool:
+        """Whether the period ends at midnight, as the last days of the weekly report do."""
+        is_days = self.period.is_rolling and self.period.length.days > 0
+        return self.kind == DEFAULT_REPORT and is_days and not _is_live()
+
+    def params(self) -> dict[str, Any]:
+        """Return the API's parameters as of now."""
+        period = self.period.current()
+        # The period ends with this minute, so that it has the latest runs and the cache applies.
+        until = _this_minute() + timedelta(minutes=1) if period.is_live else period.end
+        since = until - period.length if period.is_rolling else period.end - period.length
+        if self.omits_today:
+            first, last = (day - timedelta(days=1) for day in period.days)
+            whole = TimeRange.of_days(first, last, period.zone)
+            since, until = whole.end - whole.length, whole.end
+        return self.filters | {"from": since.isoformat(), "to": until.isoformat()}
 
 
 def render(console: Console) -> None:
-    with header("Reports"):
-        console.link("Pin a chart", "explore")
-        console.link("Pin an SQL result", "sql")
-        new_resource_button(console, "report", "New report", _report_form)
-    if st.query_params.pop(FORMER_TAB, None) == FORMER_SCHEDULED:
-        st.session_state[TAB] = SCHEDULED
-    create, scheduled = st.tabs([CREATE, SCHEDULED], key=TAB, bind="query-params")
-    if scheduled.open:
-        with scheduled:
-            _scheduled_reports(console)
+    if st.query_params.get(TAB) == SCHEDULED or st.query_params.get(FORMER_TAB) == FORMER_SCHEDULED:
+        scheduled_reports(console)
+        return
+    reports = {report["kind"]: report for report in console.client.reports.list()["reports"]}
+    titles = _titles(reports)
+    linked = st.query_params.get(REPORT, DEFAULT_REPORT)
+    kind = next((name for name in titles if linked in (name, titles[name])), DEFAULT_REPORT)
+    namespace = kind.rpartition("/")[0]
+    editor = TileEditor(console, kind) if namespace and console.may(PERMISSION, namespace) else None
+    with header(reports[kind]["title"], partial(_switcher, console, titles)):
+        default = reports[kind].get("period") or DEFAULT_PERIOD
+        period = time_range_control(console, default, presets=("24h", *DAY_PRESETS))
+        request = _Request(kind, period, _filters(console, kind))
+        export_report(kind, partial(generate_report, console.client, kind, request.params()))
+        more_menu(_actions(console, request, editor), key="report")
+    with st.container(key="report_notices"):
+        offer_undo(console, kind)
+        if linked not in (kind, titles[kind]):
+            st.caption(f"There is no report {plain(linked)}. It may have been deleted.")
+    new_resource_dialog(console, "report", "New report", _report_form)
+    is_editing = bool(editor and show_open_dialog(editor)) or is_form_open()
+    if _is_live() and not is_editing:
+        st.fragment(_report, run_every="60s")(console, request, editor)
     else:
-        with create:
-            _on_demand_report(console)
+        _report(console, request, editor)
+
+
+def _titles(reports: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
+    """Return the title of each report, with the default one first and the users' ones last."""
+    names = sorted(reports, key=lambda name: (name != DEFAULT_REPORT, "/" in name))
+    return {
+        name: reports[name]["title"] + f" ({name.partition('/')[0]})" * ("/" in name)
+        for name in names
+    }
+
+
+def _switcher(console: Console, titles: Mapping[str, str]) -> None:
+    """Show the menu of all reports. The stylesheet lays its button over the page's title."""
+    chosen = st.menu_button(
+        "Switch report",
+        [*titles],
+        format_func=lambda name: plain(titles[name]),
+        key="report_switch",
+    )
+    if chosen:
+        kept = ("since", "until", "report_job", "report_tag", LIVE)
+        params = {name: value for name, value in st.query_params.items() if name in kept}
+        console.go("reports", **params, report=chosen)
+
+
+def _filters(console: Console, kind: str) -> dict[str, Any]:
+    """Show the menu of filters, and return them as parameters of the API."""
+    options: dict[str, Any] = {"bind": "query-params", "width": 260}
+    with st.popover("Filter", icon=":material/filter_list:", key="report_filter"):
+        job = st.text_input("Job", key="report_job", placeholder="namespace/name", **options)
+        tag = st.text_input("Tag", key="report_tag", placeholder="team:payments", **options)
+        filters: dict[str, Any] = {"job": job.strip(), "tag": tag.strip()}
+        if kind == "reliability":
+            goal = st.number_input("SLO (%)", 50.0, 99.999, 99.0, 0.1, key="report_slo", **options)
+            filters["slo"] = round(goal / 100, 7)
+    return filters | {"zone": console.zone, "namespace": console.namespace}
+
+
+def _actions(
+    console: Console, request: _Request, editor: TileEditor | None
+) -> dict[str, Callable[[], object]]:
+    actions: dict[str, Callable[[], object]] = {}
+    if related := related_page(request.kind):
+        actions[related.label] = partial(console.go, related.path)
+    actions["Stop refreshing" if _is_live() else "Refresh every minute"] = _toggle_live
+    if console.may("job:create"):
+        actions["Schedule report"] = partial(_schedule, console, request)
+    actions["Show scheduled reports"] = partial(console.go, "reports", **{TAB: SCHEDULED})
+    if console.may(PERMISSION):
+        actions["New report"] = partial(open_resource_form, "report")
+        actions["Pin a chart or a number"] = partial(console.go, "explore")
+        actions["Pin an SQL result"] = partial(console.go, "sql")
+    if editor:
+        actions["Add a job's file"] = partial(add_file, editor)
+        actions["Edit report"] = partial(console.go, "resources", id=f"report/{editor.ref}")
+    if editor and console.may("query:delete", editor.namespace):
+        actions["Delete report"] = editor.delete
+    return actions
+
+
+def _is_live() -> bool:
+    return st.query_params.get(LIVE, "").lower() == "true"
+
+
+def _toggle_live() -> None:
+    if _is_live():
+        del st.query_params[LIVE]
+    else:
+        st.query_params[LIVE] = "true"
+    st.rerun()
+
+
+def _schedule(console: Console, request: _Request) -> None:
+    names = ("namespace", "job", "tag", "slo")
+    chosen = {
+        f"writes_{name}": str(value) for name in names if (value := request.filters.get(name))
+    }
+    console.go("editor", writes=request.kind, writes_span=request.period.recurring_span, **chosen)
+
+
+def _this_minute() -> datetime:
+    return to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
+
+
+def _report(console: Console, request: _Request, editor: TileEditor | None) -> None:
+    """Show a report. The session keeps it for this minute, so that sorting a table is quick."""
+    with showing_errors():  # the page's handler does not cover a fragment
+        params = request.params()
+        key = console.client.url, request.kind, params, _this_minute(), editor and editor.version
+        cached_key, document, has_runs = st.session_state.get(_DOCUMENT, (None, None, True))
+        with st.container(key="report_progress"):  # always drawn, so that the tiles stay in place
+            if cached_key != key:
+                with st.spinner("Generating the report"):
+                    generated = generate_report(console.client, request.kind, params, "json")
+                document = orjson.loads(generated)["data"]
+            view = ReportView(console, document, editor)
+            if cached_key != key:
+                query = view.runs.query(console) | {"limit": 1}
+                has_runs = console.client.request("GET", "/api/v1/executions", query)["total"] > 0
+                st.session_state[_DOCUMENT] = key, document, has_runs
+            if not has_runs:
+                _no_runs(console, request)
+        related = related_page(request.kind)
+        view.show(related and parts.link(Link(related.path, {}), related.label))
+
+
+def _no_runs(console: Console, request: _Request) -> None:
+    with st.container(horizontal=True, horizontal_alignment="center", vertical_alignment="center"):
+        ending = ", which ends at midnight" if request.omits_today else ""
+        st.markdown(f"**No runs in this period{ending}.**", width="content")
+        if request.omits_today and st.button("Include today", type="primary"):
+            _toggle_live()
+    offer_history(console)
 
 
 def _report_form(form: ResourceForm) -> None:
@@ -98,212 +240,3 @@ def _report_form(form: ResourceForm) -> None:
         saved = form.save({**form.values(), "queries": tiles})
         st.query_params[REPORT] = f"{saved['namespace']}/{saved['name']}"
         form.close()
-
-
-def _on_demand_report(console: Console) -> None:
-    kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
-    names = sorted(kinds, key=lambda name: (name != "weekly", "/" in name))
-    titles = {
-        name: kinds[name]["title"] + f" ({name.partition('/')[0]})" * ("/" in name)
-        for name in names
-    }
-    linked = st.query_params.get(REPORT)
-    st.session_state[REPORT] = next((n for n in names if linked in (n, titles[n])), "weekly")
-    options: dict[str, Any] = {
-        "format_func": titles.get,
-        "label_visibility": "collapsed",
-        "key": REPORT,
-        "on_change": lambda: st.query_params.update({REPORT: st.session_state[REPORT]}),
-    }
-    top = st.container(horizontal=True, vertical_alignment="center")
-    if len(names) > BUTTONS_MAX:
-        kind = top.selectbox("Report", names, width=420, **options)
-    else:
-        kind = top.segmented_control("Report", names, required=True, **options)
-    if explanation := kinds[kind]["explanation"]:
-        st.caption(plain(explanation))
-    params, period = _parameters(console, kind)
-    top.space("stretch")
-    if console.may("job:create") and top.button("Schedule report", icon=":material/schedule:"):
-        chosen = {
-            f"writes_{name}": str(params.get(name) or "")
-            for name in ("namespace", "job", "tag", "slo")
-        }
-        console.go(
-            "editor",
-            writes=kind,
-            writes_span=period.recurring_span,
-            **{k: v for k, v in chosen.items() if v},
-        )
-    if "/" in kind:
-        with top:
-            edit_link(console, "report", kind)
-    is_live = st.session_state.get("report_live", False) and not is_form_open()
-    st.fragment(_dashboard, run_every=LIVE_US / SECOND_US if is_live else None)(
-        console, kind, params, period
-    )
-
-
-def _dashboard(console: Console, kind: str, params: dict[str, Any], period: TimeRange) -> None:
-    """Show a report. The last days of the weekly report end at midnight, unless it is live."""
-    period = period.current()
-    now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
-    # The period ends with this minute, so that it has the latest runs and the cache applies.
-    until = now + timedelta(minutes=1) if period.is_live else period.end
-    since = until - period.length if period.is_rolling else period.end - period.length
-    is_days = period.is_rolling and period.length.days
-    omits_today = kind == "weekly" and is_days and not st.session_state.get("report_live")
-    if omits_today:
-        first, last = (day - timedelta(days=1) for day in period.days)
-        whole = TimeRange.of_days(first, last, console.zone)
-        since, until = whole.end - whole.length, whole.end
-    params = params | {"from": since.isoformat(), "to": until.isoformat()}
-    fetch = partial(generate_report, console.client, kind, params)
-    notice = st.container()
-    try:
-        editor = TileEditor(console, kind) if "/" in kind else None
-        runs = _report(console, (kind, params, now, editor and editor.version), fetch, editor)
-        listed = console.client.request(
-            "GET", "/api/v1/executions", runs.query(console) | {"limit": 1}
-        )
-    except (ApiError, Unreachable) as error:  # the page's handler does not cover a fragment
-        show_failure(error)
-        return
-    if not listed["total"]:
-        with notice.container(border=True, horizontal=True, vertical_alignment="center"):
-            st.markdown(
-                "No runs in this period, which ends at midnight."
-                if omits_today
-                else "No runs in this period."
-            )
-            if omits_today and st.button("Include today", type="primary"):
-                st.session_state[GO_LIVE] = True
-                st.rerun()
-        with notice:
-            offer_history(console)
-
-
-def _scheduled_reports(console: Console) -> None:
-    """List the reports that jobs generated, newest first, and show the selected one."""
-    reports = console.client.reports.list_written(namespace=console.namespace or None, limit=100)[
-        "reports"
-    ]
-    if not reports:
-        empty_state(
-            "No scheduled reports yet",
-            "To schedule one, open **Create** and choose **Schedule report**. Each report is "
-            "listed here once its job has run.",
-            key="reports",
-        )
-        return
-    chosen = chosen_id("written_reports", CHOSEN, reports[0]["execution_id"], console.namespace)
-    columns: list[Column[Mapping[str, Any]]] = [
-        Column(
-            "Report",
-            lambda row: text(row["title"], Link("", {CHOSEN: row["execution_id"]})),
-            order=itemgetter("title"),
-        ),
-        Column(
-            "Job",
-            lambda row: text(row["job"], Link("job", {"id": row["job_id"]})),
-            order=itemgetter("job"),
-        ),
-        Column(
-            "End of period", lambda row: when(row["until"], console.zone), order=itemgetter("until")
-        ),
-        Column(
-            "Namespaces",
-            lambda row: ", ".join(row.get("covered_namespaces", ())).replace("*", "all"),
-            is_minor=True,
-        ),
-        Column("Sent to", lambda row: row.get("sent_to"), is_minor=True),
-        Column("Summary", itemgetter("summary"), style="prose", is_minor=True),
-    ]
-    table(
-        console,
-        reports,
-        columns,
-        key="written_reports",
-        noun="report",
-        identify=itemgetter("execution_id", "title"),
-        current=chosen,
-        page_size=10,
-    )
-    report = next((report for report in reports if report["execution_id"] == chosen), None)
-    if report is None:
-        st.caption("The chosen report is no longer listed. Choose another one.")
-        return
-    with st.container(horizontal=True, vertical_alignment="center"):
-        st.markdown(
-            f"**{plain(report['title'])}** from the job {plain(report['job'])}", width="content"
-        )
-        if st.button("Open run", icon=":material/open_in_new:", type="tertiary"):
-            console.go("execution", id=report["execution_id"])
-    fetch = partial(written_report, console.client, report["execution_id"])
-    try:
-        _report(console, report["execution_id"], fetch)
-    except ApiError as error:
-        show_failure(error)
-
-
-def _report(
-    console: Console,
-    request: object,
-    fetch: Callable[[str], bytes],
-    editor: TileEditor | None = None,
-) -> RunFilter:
-    """Show a report and its downloads, and return its runs. It is cached by request."""
-    cache_key = console.client.url, request
-    cached_key, document = st.session_state.get("report_cache", (None, None))
-    if cached_key != cache_key:
-        with st.spinner("Generating the report"):
-            document = orjson.loads(fetch("json"))["data"]
-        st.session_state["report_cache"] = cache_key, document
-    _downloads(f"chronos-{document['kind'].replace('/', '-')}", fetch)
-    view = ReportView(console, document, editor)
-    view.show()
-    return view.runs
-
-
-def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], TimeRange]:
-    """Show the filters, and return them with the time range."""
-    params: dict[str, Any] = {"zone": console.zone, "namespace": console.namespace}
-    with st.container(horizontal=True, vertical_alignment="bottom"):
-        period = time_range_control(console, "7d", presets=DAY_PRESETS)
-        job = st.text_input(
-            "Job", key="report_job", bind="query-params", placeholder="namespace/name", width=220
-        )
-        tag = st.text_input(
-            "Tag", key="report_tag", bind="query-params", placeholder="team:payments", width=180
-        )
-        params |= {"job": job.strip(), "tag": tag.strip()}
-        if kind == "reliability":
-            goal = st.number_input(
-                *("SLO (%)", 50.0, 99.999, 99.0, 0.1),
-                key="report_slo",
-                bind="query-params",
-                width=140,
-            )
-            params["slo"] = round(goal / 100, 7)
-        if st.session_state.pop(GO_LIVE, False):
-            st.session_state["report_live"] = True
-        st.toggle(
-            "Live",
-            key="report_live",
-            bind="query-params",
-            help="Include today, and refresh every minute.",
-        )
-    return params, period
-
-
-def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
-    with st.container(horizontal=True):
-        for form, (label, suffix, media) in FORMS.items():
-            st.download_button(
-                label,
-                partial(fetch, form),
-                f"{name}.{suffix}",
-                mime=media,
-                icon=":material/download:",
-                key=f"report_{form}",
-            )

@@ -1,99 +1,139 @@
-"""The menus that rename, move, resize and remove the tiles of a dashboard."""
+"""Saves the changes to a user's report, and undoes the removal of a tile or of the report."""
 
 from __future__ import annotations
 
-from typing import Any, Final
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final, NamedTuple, TypeAlias
 
 import streamlit as st
 
-from analytics.reports.document import FULL_WIDTH
+from app.console.panel import Element, panel, parts
 from app.console.session import Console
+from app.console.widgets.button_keys import DROPPED
+from engine.model.kinds.report import ReportSpec
 
-CHOICES: Final[dict[str, dict[Any, str]]] = {
-    "width": {4: "Third", 6: "Half", 8: "Two thirds", FULL_WIDTH.width: "Full"},
-    "height": {180: "Short", FULL_WIDTH.height: "Medium", 420: "Tall"},
-    "show": {"chart": "Chart", "table": "Table", "all": "Both"},
-}
-_DEFAULTS: Final = {"width": FULL_WIDTH.width, "height": FULL_WIDTH.height, "show": "all"}
-_EDIT: Final = "_tile_edit"
+Part: TypeAlias = dict[str, Any]
+REPORT: Final = "report"
+"""The URL parameter that selects a report by its name or, in earlier releases, its title."""
+EDITED: Final = "_edited_tile"
+"""Session key of the report, version and index of the part whose dialog is open."""
+_REMOVAL: Final = "_report_removal"
+
+
+class _Removal(NamedTuple):
+    """A report as it was before it was deleted, or before it lost the part at `index`."""
+
+    ref: str
+    stored: Mapping[str, Any]
+    index: int | None
 
 
 class TileEditor:
-    """Saves the edit that the user has just submitted, if any, and reads a dashboard's definition.
-
-    An edit applies to the version that was on the screen, so it never overwrites another user's.
-    """
+    """Edits a report. An edit applies to the version that was on the screen, or else is dropped."""
 
     def __init__(self, console: Console, ref: str):
-        definitions = console.client.report_definitions
-        if edit := st.session_state.pop(_EDIT, None):
-            console.attempt(lambda: definitions.patch(**edit))
-        stored: Any = definitions.read(ref)
-        self._ref, self.version, self._parts = ref, stored["version"], stored["queries"]
-        self._may_edit = console.may("query:update", stored["namespace"])
+        self.console, self.ref = console, ref
+        self._definitions: Any = console.client.report_definitions
+        self._stored = self._definitions.read(ref)
+        self.namespace: str = self._stored["namespace"]
+        self.version = f"{self._stored['created_at']}/{self._stored['version']}"
+        self.parts: list[Part] = self._stored["queries"]
 
-    def menu(self, index: int, label: str) -> None:
-        """Show the menu of a part."""
-        if not self._may_edit or index >= len(self._parts):
-            return
-        part, order = _DEFAULTS | self._parts[index], self._peers(index)
-        key = f"tile_{self._ref}_{self.version}_{index}"
-        fields = (
-            []
-            if part["show"] == "figures"
-            else [*CHOICES]
-            if part["query"]
-            else ["width", "height"]
+    @property
+    def actions(self) -> dict[str, Callable[[str], None]]:
+        """The functions for `buttons`."""
+        return {"edit": self._open_dialog, "remove": self._remove}
+
+    def buttons(self, index: int, name: str) -> list[Element]:
+        """Return the menu entries that edit and remove a part."""
+        value = f"{index} {self.version}"
+        return [
+            parts.button(f"Edit {name}", "edit", value),
+            parts.button(f"Remove {name}", "remove", value),
+        ]
+
+    def arrange(self, version: str, tiles: Sequence[Mapping[str, Any]]) -> None:
+        """Save tiles in a new order. Each has the indexes of its `parts`, and changes of `size`."""
+        if self._is_current(version):
+            figures = [part for part in self.parts if part.get("show") == "figures"]
+            arranged = [
+                self.parts[index] | tile["size"] | {"leading": False}
+                for tile in tiles
+                for index in tile["parts"]
+            ]
+            if self.save([*figures, *arranged]):
+                st.rerun()
+
+    def save(self, changed: Sequence[Part]) -> bool:
+        """Replace the report's parts. If that fails, show the error and return False."""
+        saved = self.console.attempt(
+            lambda: self._definitions.patch(
+                self.ref, {"queries": changed}, if_match=self._stored["version"]
+            )
         )
-        with st.popover(label, type="tertiary", key=key), st.form(f"{key}_form", border=False):
-            st.text_input("Title", part.get("title", ""), key=f"{key}_title", disabled=not fields)
-            st.number_input(
-                "Position", 1, len(order), order.index(index) + 1, key=f"{key}_position"
-            )
-            for field in fields:
-                titles = (
-                    {part[field]: str(part[field])} if part[field] not in CHOICES[field] else {}
-                )
-                titles |= CHOICES[field]
-                st.segmented_control(
-                    field.title(),
-                    [*titles],
-                    default=part[field],
-                    required=True,
-                    format_func=titles.__getitem__,
-                    key=f"{key}_{field}",
-                )
-            others = self._parts[:index] + self._parts[index + 1 :]
-            buttons = st.container(horizontal=True)
-            buttons.form_submit_button(
-                "Save tile", type="primary", on_click=self._change, args=(index, key, fields)
-            )
-            buttons.form_submit_button(
-                "Remove tile",
-                on_click=self._submit,
-                args=(others,),
-                disabled=not others,
-                help=None if others else "A dashboard needs at least one tile.",
-            )
+        return saved is not None
 
-    def _peers(self, index: int) -> list[int]:
-        """Return the parts among which one can move, in reading order: figures, or the others."""
-        is_figures = [part.get("show") == "figures" for part in self._parts]
-        peers = (peer for peer, flag in enumerate(is_figures) if flag == is_figures[index])
-        return sorted(peers, key=lambda peer: not self._parts[peer].get("leading"))
+    def delete(self) -> None:
+        """Delete the report, and show the default one with an offer to undo that."""
+        if self.console.attempt(lambda: self._definitions.delete(self.ref)):
+            st.session_state[_REMOVAL] = _Removal(self.ref, self._stored, None)
+            st.query_params.pop(REPORT, None)
+            st.rerun()
 
-    def _change(self, index: int, key: str, fields: list[str]) -> None:
-        typed = {field: st.session_state[f"{key}_{field}"] for field in ("title", *fields)}
-        order, parts = self._peers(index), [*self._parts]
-        moved = [parts[peer] for peer in order if peer != index]
-        moved.insert(st.session_state[f"{key}_position"] - 1, parts[index] | typed)
-        for slot, part in zip(order, moved, strict=True):
-            parts[slot] = part | {"leading": parts[slot].get("leading", False)}
-        self._submit(parts)
+    def _open_dialog(self, value: str) -> None:
+        index, _, version = value.partition(" ")
+        if self._is_current(version):
+            st.session_state[EDITED] = self.ref, version, int(index)
+            st.rerun()
 
-    def _submit(self, parts: list[dict[str, Any]]) -> None:
-        st.session_state[_EDIT] = {
-            "ref": self._ref,
-            "document": {"queries": parts},
-            "if_match": self.version,
-        }
+    def _remove(self, value: str) -> None:
+        position, _, version = value.partition(" ")
+        if not self._is_current(version):
+            return
+        index = int(position)
+        if len(self.parts) == 1:  # a report cannot be empty
+            self.delete()
+        elif self.save(self.parts[:index] + self.parts[index + 1 :]):
+            st.session_state[_REMOVAL] = _Removal(self.ref, self._stored, index)
+            st.rerun()
+
+    def _is_current(self, version: str) -> bool:
+        if version != self.version:
+            st.toast(DROPPED, icon=":material/warning:")
+        return version == self.version
+
+
+def offer_undo(console: Console, shown: str) -> None:
+    """Offer to restore the report that was last deleted, or the last tile of the shown one."""
+    removal: _Removal | None = st.session_state.get(_REMOVAL)
+    if removal is None or (removal.index is not None and removal.ref != shown):
+        return
+
+    def dismiss(_: str) -> None:
+        del st.session_state[_REMOVAL]
+        st.rerun()
+
+    def undo(_: str) -> None:
+        if console.attempt(lambda: _restore(console, removal)):
+            st.query_params[REPORT] = removal.ref
+            dismiss("")
+
+    title = removal.stored["title"] or removal.stored["name"]
+    text = f"The report {title} was deleted." if removal.index is None else "The tile was removed."
+    panel(
+        parts.row(text, parts.button("Undo", "undo"), parts.button("Dismiss", "dismiss")),
+        key="report_undo",
+        actions={"undo": undo, "dismiss": dismiss},
+    )
+
+
+def _restore(console: Console, removal: _Removal) -> Any:
+    """Create a report again, or put a part back without reverting later changes."""
+    definitions: Any = console.client.report_definitions
+    if removal.index is None:
+        fields = ("name", "namespace", *ReportSpec.model_fields)
+        return definitions.create({k: v for k, v in removal.stored.items() if k in fields})
+    current = definitions.read(removal.ref)
+    current["queries"].insert(removal.index, removal.stored["queries"][removal.index])
+    document = {"queries": current["queries"]}
+    return definitions.patch(removal.ref, document, if_match=current["version"])

@@ -40,6 +40,7 @@ def test_a_report_is_downloaded_and_then_scheduled(
     )
     page.goto(f"{console}/reports")
     idle(page)
+    page.get_by_role("button", name="Export").click()
     with page.expect_download() as download:
         page.get_by_role("button", name="HTML").click()
     assert download.value.suggested_filename == "chronos-weekly.html"
@@ -62,7 +63,9 @@ def test_a_report_is_downloaded_and_then_scheduled(
     assert Path(download.value.path()).read_bytes().startswith(b"%PDF")
 
     idle(page)
-    page.get_by_role("button", name="Schedule report").click()
+    page.keyboard.press("Escape")
+    page.get_by_role("button", name="More", exact=True).click()
+    page.get_by_role("menuitem", name="Schedule report").click()
     idle(page)
     expect(page.get_by_text("Every Monday at 07:00").first).to_be_visible()
     page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
@@ -103,6 +106,7 @@ def test_a_query_is_written_with_completion_and_exported_with_its_chart(
     run.click()
     expect(page.get_by_text("3 rows in")).to_be_visible()
     idle(page)
+    page.get_by_role("button", name="Export").click()
     with page.expect_download() as download:
         page.get_by_role("button", name="PDF").click()
     assert Path(download.value.path()).read_bytes().startswith(b"%PDF")
@@ -142,13 +146,73 @@ def test_costs_page_explains_an_increase_over_last_month(
     wait_for(lambda: node.request("GET", path)["unpriced_executions"] >= 60, what="they are there")
 
     page.goto(f"{console}/costs")
-    idle(page)
+    page.get_by_role("link", name="Prices, budgets and savings").click()
     expect(page.get_by_text("No prices are set yet")).to_be_visible()
     page.get_by_role("button", name="Use these prices").click()
-    expect(page.get_by_test_id("stMetric").first).to_contain_text("$0.")
+    expect(page.get_by_text("runs cost $0.")).to_be_visible()
     idle(page)
     page.get_by_text("Explain this month's cost increase").click()
-    expect(page.get_by_role("link", name="shop/orders")).to_be_visible()
+    expect(page.get_by_role("link", name="shop/orders").first).to_be_visible()
     expect(page.get_by_text("ran 60 times instead of 20")).to_be_visible()
     idle(page)
+    assert not accessibility_violations(page)
+
+
+def test_tiles_are_moved_resized_and_restored(node: Node, console: str, page: Page) -> None:
+    tiles = [{"view": {}, "show": "number", "title": title, "width": 4} for title in "ABC"]
+    node.request("POST", "/api/v1/report_definitions", json={"name": "board", "queries": tiles})
+
+    def wait_until_saved(*layout: str) -> None:
+        def is_saved() -> bool:
+            stored = node.request("GET", "/api/v1/report_definitions/default/board")["queries"]
+            return tuple(f"{tile['title']}{tile['width']}" for tile in stored) == layout
+
+        wait_for(is_saved, what=f"the tiles are {layout}")
+        idle(page)
+
+    def grip(title: str) -> Any:
+        return page.get_by_role("button", name=f"Move or resize {title}")
+
+    page.goto(f"{console}/reports")
+    page.get_by_role("button", name="Switch report").click()
+    page.get_by_role("menuitem", name="Board").click()
+    grip("A").drag_to(grip("C"))
+    wait_until_saved("B4", "C4", "A4")
+    grip("B").press("ArrowRight")
+    page.keyboard.press("Shift+ArrowRight")
+    wait_until_saved("C4", "B5", "A4")
+    expect(grip("B")).to_be_focused()
+    box = page.locator("[class*=st-key-report_tile_0_]").bounding_box()
+    assert box
+    right, bottom = box["x"] + box["width"] - 5, box["y"] + box["height"] - 5
+    page.mouse.move(right, bottom)
+    page.mouse.down()
+    page.mouse.move(right + box["width"] / 2, bottom, steps=3)
+    page.mouse.up()
+    wait_until_saved("C6", "B5", "A4")
+    page.get_by_label("More about B").click()
+    page.get_by_role("button", name="Remove tile").click()
+    wait_until_saved("C6", "A4")
+    page.get_by_role("button", name="Undo").click()
+    wait_until_saved("C6", "B5", "A4")
+    assert not accessibility_violations(page)
+
+
+def test_the_marketplace_and_saved_queries_filter_while_typing(console: str, page: Page) -> None:
+    page.goto(f"{console}/marketplace")
+    page.get_by_role("searchbox").press_sequentially("check my website")
+    expect(page.get_by_role("link", name="Check an HTTP endpoint")).to_be_visible()
+    expect(page.get_by_role("link", name="PostgreSQL backup")).to_be_hidden()
+    page.get_by_role("link", name="Backup", exact=True).click()
+    expect(page.get_by_text("No template matches")).to_be_visible()
+    assert "market_q=check" in page.url
+    assert not accessibility_violations(page)
+
+    page.goto(f"{console}/sql?sql_tab=Saved+queries")
+    page.get_by_role("searchbox").press_sequentially("slowest")
+    expect(page.get_by_role("link", name="Runs per day")).to_be_hidden()
+    page.get_by_role("link", name="Slowest jobs").click()
+    expect(page.get_by_text("No rows match")).to_be_visible()
+    page.get_by_role("searchbox").fill("raft_pos")
+    expect(page.get_by_text("executions", exact=True)).to_be_visible()
     assert not accessibility_violations(page)

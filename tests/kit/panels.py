@@ -37,6 +37,11 @@ def panel_links(app):
     return [(_text(element), link["page"], link["params"]) for element, link in links if link]
 
 
+def panel_params(app, label):
+    """Return the URL parameters of each link with a text, in the order of the page."""
+    return [params for text, _, params in panel_links(app) if text == label]
+
+
 def panel_buttons(app):
     """Return the label, panel and event of each button."""
     return [(_text(e), key, e[1]["event"]) for key, e in _elements(app) if "event" in e[1]]

@@ -56,9 +56,20 @@ def row(*children: Content) -> Element:
     return element("div.row", *children)
 
 
+def links(*children: Content) -> Element | None:
+    """Return a quiet row of links, for below a list, or nothing if there are none."""
+    return element("div.row.links", *children) if any(children) else None
+
+
 def answer(sentence: Content, aside: str = "") -> Element:
     """Return the sentence with which a page opens, and a quieter one after it."""
     return element("p.answer", sentence, " ", toned(aside))
+
+
+def notice(tone: Tone, title: str, *children: Content, last: Content = None) -> Element:
+    """Return a tinted line above a page's content. `last` is at its right end."""
+    texts = element("div.row.grow", element("b", title), *children)
+    return element(f"div.notice.is-{tone}", dot(tone), texts, last)
 
 
 def section(title: str, caption: str, *children: Content, more: Content = None) -> Element:
@@ -114,3 +125,45 @@ def tile(
     title = element("b", link(target, name, look="whole") if target else name, title=name)
     figure = element("div.row", element("span.figure", value), note)
     return element("div.tile", element("div.name", title, toned(caption)), figure, chart)
+
+
+def cards(*children: Element) -> Element:
+    """Return a grid of `card` parts."""
+    return element("div.cards", *children)
+
+
+def card(title: Content, text: str, icon: Content = None, note: Content = None) -> Element:
+    """Return a framed title and text. If the title is a `whole` link, so is the card."""
+    texts = element("div.grow", element("b", title), element("p.muted", text, title=text), note)
+    return element("div.card", icon, texts)
+
+
+def chip(label: str, target: Link, *, is_selected: bool) -> Element:
+    """Return a link that selects one of several filters."""
+    return link(target, label, look="chip", aria_current="true" if is_selected else None)
+
+
+def fold(title: Content, *children: Content, is_open: bool = False) -> Element:
+    """Return parts that are hidden until the user clicks their title."""
+    content = element("div", *children)
+    return element("details.fold", element("summary", title), content, open=is_open or None)
+
+
+def search_field(label: str, value: str = "", parameter: str = "") -> Element:
+    """Return a field that filters the panel's `searchable` parts while the user types.
+
+    With `parameter`, the URL has the field's text under that name.
+    """
+    texts = {"placeholder": label, "aria_label": label, "value": value}
+    return element("input.search", **texts, type="search", data_parameter=parameter)
+
+
+def searchable(part: Element, *texts: str) -> Element:
+    """Return a part that is only shown while the texts have each word of the `search_field`."""
+    name, attributes, *children = part
+    return (name, attributes | {"data-words": " ".join(texts).lower()}, *children)
+
+
+def no_match(text: str) -> Element:
+    """Return the text that is shown while no `searchable` part is."""
+    return element("p.no-match.muted", text, role="status", hidden="hidden")

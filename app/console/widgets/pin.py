@@ -1,4 +1,4 @@
-"""The button that adds a view of runs or an SQL result to a dashboard."""
+"""The button that adds a view of runs or an SQL result to a report."""
 
 from __future__ import annotations
 
@@ -13,10 +13,16 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.resource_form import ref_of
+from app.console.widgets.time_range import shown_range
+from engine.model.kinds.report import PERIOD
 from engine.model.run_view import RunView
 
 PERMISSION: Final = "query:update"
 TILE_WIDTH: Final = 6
+NUMBER_WIDTH: Final = 4
+DEFAULT_PERIOD: Final = "7d"
+"""The period of a report that names none."""
+MENU: Final = "pin_menu"
 _PATH: Final = "/api/v1/report_definitions"
 
 
@@ -27,30 +33,49 @@ def pin_button(
     view: RunView | None = None,
     query: Mapping[str, Any] | None = None,
 ) -> None:
-    """Offer to pin a view, or the `sql`, `parameters` and `chart` of an unsaved query."""
+    """Offer to pin a view, or the `sql`, `parameters` and `chart` of an unsaved query.
+
+    A view is pinned with the period of the page's time range control.
+    """
     if not console.may(PERMISSION):
         return
-    dashboards = {
+    menu = st.popover(
+        "Pin to a report", icon=":material/push_pin:", type="tertiary", key=MENU, on_change="rerun"
+    )
+    if menu.open:
+        with menu:
+            _form(console, title, view, query)
+
+
+def _form(
+    console: Console, title: str, view: RunView | None, query: Mapping[str, Any] | None
+) -> None:
+    reports = {
         ref_of(report): f"{report['title'] or report['name']} ({report['namespace']})"
         for report in console.client.request("GET", _PATH)["report_definitions"]
         if console.may(PERMISSION, report["namespace"])
-    } | {"": "New dashboard"}
-    with st.popover("Pin to dashboard", icon=":material/push_pin:", type="tertiary"):
-        ref = st.selectbox("Dashboard", [*dashboards], format_func=dashboards.__getitem__)
-        with st.form("pin", border=False):
-            name = "" if ref else st.text_input("Dashboard name", "My dashboard")
-            part: dict[str, Any] = {
-                "title": st.text_input("Tile title", title),
-                "width": TILE_WIDTH,
-            }
-            is_submitted = st.form_submit_button("Pin tile", type="primary")
-        if view is not None:
-            part["view"] = view.model_dump(exclude_defaults=True)
-        if is_submitted and (
-            saved := console.attempt(lambda: _pin(console, ref, name, part, query))
-        ):
-            st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.")
-            console.link("Open dashboard", "reports", report=ref_of(saved))
+    } | {"": "New report"}
+    shown = shown_range() if view is not None else None
+    period = shown.preset if shown and re.fullmatch(PERIOD, shown.preset) else ""
+    ref = st.selectbox("Report", [*reports], format_func=reports.__getitem__)
+    with st.form("pin", border=False):
+        name = "" if ref else st.text_input("Report name", "My report")
+        part: dict[str, Any] = {"title": st.text_input("Tile title", title), "width": TILE_WIDTH}
+        if st.checkbox("Show as a single number"):
+            part |= {"show": "number", "width": NUMBER_WIDTH}
+        if shown and period and ref:
+            label = f"Set the report's period to: {shown.label(console.zone)}"
+            period = period if st.checkbox(label, value=True) else ""
+        is_submitted = st.form_submit_button("Pin tile", type="primary")
+    if view is not None:
+        part["view"] = view.model_dump(exclude_defaults=True)
+    if is_submitted and (
+        saved := console.attempt(lambda: _pin(console, ref, name, part, query, period))
+    ):
+        st.success(f"Pinned to {plain(saved['title'] or saved['name'])}.")
+        console.link(
+            "Open report", "reports", report=ref_of(saved), **(shown.params if shown else {})
+        )
 
 
 def query_tile(query: Mapping[str, Any]) -> dict[str, Any]:
@@ -61,18 +86,26 @@ def query_tile(query: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _pin(
-    console: Console, ref: str, title: str, part: dict[str, Any], query: Mapping[str, Any] | None
+    console: Console,
+    ref: str,
+    title: str,
+    part: dict[str, Any],
+    query: Mapping[str, Any] | None,
+    period: str = "",
 ) -> Any:
-    """Add a part to the dashboard `ref`, or else to a new one with a title, and return that."""
+    """Add a part to the report `ref`, or else to a new one with a title, and return that."""
     client = console.client
     namespace = ref.partition("/")[0] or console.default_namespace_for(PERMISSION)
-    # A dashboard would hide a query of the same name, since both can be generated as reports.
+    # A report would hide a query of the same name, since a query can be generated as one too.
     taken = {
         item["name"]
         for plural in ("queries", "report_definitions")
         for item in client.request("GET", f"/api/v1/{plural}")[plural]
         if item["namespace"] == namespace or item.get("built_in")
     }
+    fields: dict[str, Any] = (
+        {"period": "" if period == DEFAULT_PERIOD else period} if period else {}
+    )
     with ExitStack() as on_failure:
         if query is not None:
             name = _free_name(part["title"], taken)
@@ -81,16 +114,16 @@ def _pin(
             saved = client.request("POST", "/api/v1/queries", document=document)
             if console.may("query:delete", namespace):
                 on_failure.callback(client.request, "DELETE", f"/api/v1/queries/{namespace}/{name}")
-            part = part | query_tile(saved)
+            part = part | ({"query": name} if "show" in part else query_tile(saved))
         if ref:
             stored = client.request("GET", f"{_PATH}/{ref}")
-            document = {"queries": [*stored["queries"], part]}
+            document = fields | {"queries": [*stored["queries"], part]}
             saved = client.request(
                 "PATCH", f"{_PATH}/{ref}", document=document, if_match=stored["version"]
             )
         else:
             document = {"name": _free_name(title, taken), "namespace": namespace, "title": title}
-            saved = client.request("POST", _PATH, document=document | {"queries": [part]})
+            saved = client.request("POST", _PATH, document=document | fields | {"queries": [part]})
         on_failure.pop_all()
     return saved
 

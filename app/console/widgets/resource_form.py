@@ -242,7 +242,12 @@ def new_resource_button(
     if not console.may(KINDS[kind].route_permission("create")):
         return
     style: Final = "primary" if is_primary else "secondary"
-    st.button(label, type=style, icon=":material/add:", on_click=_open, args=(kind,))
+    st.button(label, type=style, icon=":material/add:", on_click=open_resource_form, args=(kind,))
+    new_resource_dialog(console, kind, label, body)
+
+
+def new_resource_dialog(console: Console, kind: str, label: str, body: FormBody) -> None:
+    """Show the form for a new resource if the URL or `open_resource_form` has opened it."""
     if st.query_params.get(OPEN_PARAM) != kind:
         clicked, clicked_at = st.session_state.get(_CLICKED, ("", 0.0))
         if clicked != kind or time.monotonic() - clicked_at > OPENING_S:
@@ -260,7 +265,8 @@ def _dialog(console: Console, kind: str, body: FormBody) -> None:
         show_failure(error)
 
 
-def _open(kind: str) -> None:
+def open_resource_form(kind: str) -> None:
+    """Open the form for a new resource of a kind."""
     st.session_state.pop(_NEW_CONNECTION, None)
     st.session_state[_CLICKED] = kind, time.monotonic()
     st.query_params[OPEN_PARAM] = kind

@@ -26,6 +26,7 @@ from app.api.job_lookup import find_job
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
+from app.features.reports.cache import GeneratedReport, ReportCache
 from app.features.reports.definitions import (
     Definition,
     default_period,
@@ -230,8 +231,19 @@ async def _render_report(
     services = services_of(request)
     readable = services.access.namespaces_with("execution:read")
     await wait_for_export(request)
-    generator = ReportGenerator(services, parameters, form)
-    report = await run_in_threadpool(generator.generate, kind, definition)
+
+    def generate() -> GeneratedReport:
+        generator = ReportGenerator(services, parameters, form)
+        return GeneratedReport(generator.generate(kind, definition), generator.queries)
+
+    if form == "json":
+        cache = services.context.get(ReportCache)
+        generated = await run_in_threadpool(
+            cache.get, services, kind, definition, parameters, generate
+        )
+    else:
+        generated = await run_in_threadpool(generate)
+    report = generated.report
     if parameters.namespace and parameters.namespace not in readable:
         summary = f"You may not read this namespace's runs, so they are left out. {report.summary}"
         report = msgspec.structs.replace(report, summary=summary)
@@ -240,7 +252,7 @@ async def _render_report(
         summary = f"{report.summary} This copy covers only the namespaces that you may read."
         report = msgspec.structs.replace(report, summary=summary)
     if form == "json":
-        return answer(msgspec.to_builtins(report) | {"queries": generator.queries})
+        return answer(msgspec.to_builtins(report) | {"queries": generated.queries})
     rendered = await run_in_threadpool(
         services.context.get(reporter).draw, services.team, report, form, table
     )

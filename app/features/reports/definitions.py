@@ -52,15 +52,17 @@ def _built_in_reports() -> dict[str, ReportSpec]:
 
 
 def list_definitions(view: View) -> list[Document]:
-    """Return the name, title and description of each report, with users' reports last."""
+    """Return the name, title, description and period of each report, with users' reports last."""
     specs = _built_in_reports() | {
         f"{report.namespace}/{report.name}": ReportSpec.model_validate(report.body)
         for report in view.resources(KIND)
     }
     texts = {name: (kinds.get(name).title, kinds.get(name).explanation) for name in kinds.names()}
     texts |= {name: (_title(name, spec), spec.description) for name, spec in specs.items()}
+    periods = {name: spec.period for name, spec in specs.items()}
     return [
-        {"kind": name, "title": title, "explanation": text} for name, (title, text) in texts.items()
+        {"kind": name, "title": title, "explanation": text, "period": periods.get(name, "")}
+        for name, (title, text) in texts.items()
     ]
 
 

@@ -4,20 +4,23 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import PurePosixPath
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
+from analytics.charts.aggregation import RunSql
 from analytics.charts.period import Period
 from analytics.charts.query_chart import query_charts
+from analytics.charts.units import format_cell
 from analytics.charts.view_chart import ViewChart, view_chart
+from analytics.charts.view_figure import ViewFigure, view_figure
 from analytics.charts.view_sql import title_of
 from analytics.reports.chart_values import chart_table
 from analytics.reports.document import (
@@ -57,6 +60,8 @@ from engine.model.parameter import names_in
 from engine.model.run_view import RunView
 from engine.model.saved_query import distinct_columns, distinct_names
 from engine.model.workflows.workflow import is_step
+
+Drawn = TypeVar("Drawn", ViewChart, ViewFigure)
 
 CATCH_UP_TIMEOUT_S: Final = 30.0
 """Seconds to wait for the export, which lags the node, as a follower lags its leader."""
@@ -163,7 +168,7 @@ class ReportGenerator:
         if time.monotonic() > self._deadline:
             raise timeout_error(self._seconds_max)
 
-    def _draw(self, view: RunView) -> ViewChart:
+    def _draw(self, view: RunView, draw: Callable[[RunSql, RunView, Period], Drawn]) -> Drawn:
         """Draw a view of the report's rows. Its SQL has the report's filters written into it."""
         self._check_deadline()
         jobs = [self._job_of_view(ref, view.namespace or None) for ref in view.jobs]
@@ -178,7 +183,7 @@ class ReportGenerator:
             is_parallel=True,
         )
         query = partial(self._services.sandbox.query, context=context)
-        drawn = view_chart(
+        drawn = draw(
             lambda sql: query(sql, limits.SQL_ROWS.maximum).rows or [],
             view.model_copy(update={"jobs": jobs}),
             period,
@@ -284,6 +289,10 @@ class ReportGenerator:
         """Complete a tile without a table: add its charts' values, or say that there are none."""
         if section.tables:
             return section
+        if figure := section.figure:
+            column = Column("value", figure.title, figure.unit)
+            row = Table(name=name, title=section.title, columns=(column,), rows=((figure.value,),))
+            return structs.replace(section, tables=(row,) if self._has_all_rows else ())
         tables = tuple(
             chart_table(f"{name}.{index}" if index else name, section.title, chart)
             for index, chart in enumerate(section.charts if self._has_all_rows else ())
@@ -302,6 +311,11 @@ class ReportGenerator:
             if part.show == "figures":
                 self._figures += result_figures(result, query.spec.columns)
                 return None
+            if part.show == "number":
+                prose = tuple(filter(None, (part.text, *notes)))
+                section = Section(title=part.title or query.title, prose=prose)
+                figures = result_figures(result, query.spec.columns)
+                return _with_figure(section, figures[0]) if figures else section
             is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
             self.has_rows |= bool(result.rows) and not is_backdrop
             section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
@@ -336,17 +350,16 @@ class ReportGenerator:
         title = part.title or title_of(view)
         self.queries.append({"section": title, "title": title, "sql": "", "parameters": {}})
         self._notes = [part.text] if part.text else []
-        drawn = self._draw(view)
+        drawn = (
+            self._draw(view, view_figure) if part.show == "number" else self._draw(view, view_chart)
+        )
         self.queries[-1]["sql"] = drawn.sql
         self.has_rows |= bool(drawn.runs)
-        return Section(
-            title=title,
-            prose=tuple(self._notes),
-            charts=(drawn.chart,),
-            tile=structs.replace(
-                tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs
-            ),
-        )
+        tile = structs.replace(tile, view=view.model_dump(exclude_defaults=True), runs=drawn.runs)
+        section = Section(title=title, prose=tuple(self._notes), tile=tile)
+        if isinstance(drawn, ViewFigure):
+            return _with_figure(section, drawn.figure)
+        return structs.replace(section, charts=(drawn.chart,))
 
     def _file_section(self, part: ReportPart, pin: PinnedFile, tile: Tile, name: str) -> Section:
         title = part.title or pin.name
@@ -401,6 +414,13 @@ class ReportGenerator:
 def _table_name(part: ReportPart) -> str:
     title = part.title or (PurePosixPath(part.file.name).stem if part.file else "")
     return "-".join(re.findall(r"[a-z0-9]+", title.lower())) or ("file" if part.file else "view")
+
+
+def _with_figure(section: Section, figure: Figure) -> Section:
+    """Add a single number to a section, and the sentence with which exports show it."""
+    note = f" ({figure.note})" if figure.note else ""
+    sentence = f"{figure.title}: {format_cell(figure.value, figure.unit)}{note}"
+    return structs.replace(section, figure=figure, prose=(sentence, *section.prose))
 
 
 def _draws_all_rows(part: ReportPart, query: Query) -> bool:

@@ -85,6 +85,8 @@ class Exporter:
         self._index = 0
         self._rows = self._deferred_rounds = 0
         self._checked: tuple[int, str] | None = None
+        self.revision = -1
+        """The revision of the history whose changed rows the files have."""
         self._jobs_file = JobsFile(history.export_dir)
         self._job_changes = -1
         self._jobs_seen = self._jobs_count = -1
@@ -164,7 +166,7 @@ class Exporter:
             days = [(table, day) for table in self._tables.values() for day in table.days]
         for table, day in days:
             self._compact(table, day, closed=day < today)
-        self._checked = (progress.revision, today)
+        self._checked, self.revision = (progress.revision, today), progress.revision
         return self._index
 
     def prune(self) -> int:

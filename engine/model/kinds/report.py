@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -12,6 +12,8 @@ from engine.model.kinds.query import PERMISSIONS, Title
 from engine.model.parameter import Given
 from engine.model.run_view import RunView
 from engine.model.validation.checked import Checked, Description
+
+PERIOD: Final = r"^([1-9][0-9]{0,2}[mhd]|(previous-)?(week|month|year)|previous-quarter)?$"
 
 
 class PinnedFile(Checked):
@@ -39,8 +41,9 @@ class ReportPart(Checked):
     """A job's latest file, instead of a query."""
     parameters: dict[str, Given] = Field({})
     """Values for the query's parameters."""
-    show: Literal["all", "table", "chart", "figures"] = "all"
-    """The display. `figures` turns the first row into headline figures."""
+    show: Literal["all", "table", "chart", "figures", "number"] = "all"
+    """The display. `figures` turns the first row into headline figures. `number` is a tile with
+    a query's first value, or with a view's measure over the whole period."""
     title: Title = ""
     text: Annotated[Description, Field(description="A paragraph below the title.")] = ""
     table: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{0,128}$")] = ""
@@ -57,7 +60,7 @@ class ReportPart(Checked):
     @property
     def is_tile(self) -> bool:
         """Whether the part has a section of its own, which also shows its errors."""
-        return bool(self.view or self.file or self.width or self.height)
+        return bool(self.view or self.file or self.width or self.height or self.show == "number")
 
     @model_validator(mode="after")
     def _check_options(self) -> Self:
@@ -65,8 +68,8 @@ class ReportPart(Checked):
             raise ValueError("needs either a query or a view or a file")
         if self.file and (self.parameters or self.show != "all"):
             raise ValueError("a file has no parameters, and its type decides how it is shown")
-        if self.view and (self.parameters or self.show not in ("all", "chart")):
-            raise ValueError("a view is always shown as a chart, and has no parameters")
+        if self.view and (self.parameters or self.show not in ("all", "chart", "number")):
+            raise ValueError("a view is shown as a chart or a number, and has no parameters")
         if self.is_tile and self.show == "figures":
             raise ValueError("headline figures have no width or height")
         return self
@@ -81,11 +84,13 @@ class ReportPart(Checked):
 
 @kind("report", plural="report_definitions", permissions=PERMISSIONS)
 class ReportSpec(Spec):
-    """A dashboard of saved queries and charts of runs, which can be exported and scheduled."""
+    """A grid of saved queries and charts of runs, which can be exported and scheduled."""
 
     queries: Annotated[tuple[ReportPart, ...], Field(min_length=1, max_length=30)]
     """The report's parts, in order."""
     title: Title = ""
     description: Description = ""
+    period: Annotated[str, Field(pattern=PERIOD)] = ""
+    """The period with which the console opens it, such as 30d, month or previous-month."""
     whole_days: bool = False
     """Whether the default period, and scheduled weeks, end at midnight."""

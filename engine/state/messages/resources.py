@@ -100,9 +100,15 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         tiles = [part for body in reports for part in body.get("queries", ())]
         if any("file" in tile for tile in tiles):
             return 7, "a report that shows a job's file"
+        if any(tile.get("show") == "number" for tile in tiles):
+            return 7, "a tile that shows a single number"
+        if any(draft.kind == "report" and "period" in draft.body for draft in self.save):
+            return 7, "the field period of a report"
         groupings = ((tile.get("view") or {}).get("by", "") for tile in tiles)
         if any(grouping.startswith(("output:", "input:")) for grouping in groupings):
             return 7, "a chart that groups runs by an output or input"
+        if any({"interval", "top", "scale"}.intersection(tile.get("view") or ()) for tile in tiles):
+            return 7, "the interval, top or scale of a chart"
         for draft in self.save:
             if names := draft.body.keys() & LEVEL_6_FIELDS.get(draft.kind, ()):
                 return 6, f"the field {min(names)} of a {draft.kind}"

@@ -1,4 +1,4 @@
-"""Dashboards: pinning and arranging tiles, their filters, and their exports."""
+"""Reports as grids: pinning and arranging tiles, their filters, and their exports."""
 
 import io
 import json
@@ -16,13 +16,14 @@ from analytics.reports.renderers.tables import parquet
 from app.cli.main import app as cli
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.pin import _pin
+from app.console.widgets.pin import MENU, _pin
 from app.features.reports.downloads import generate_report
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US, SystemClock, rfc3339
 from engine.model.kinds import KINDS
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.fixtures.pages import links, pages_of
 from tests.kit.page_node import assert_rendered, field, press, unescaped_texts
+from tests.kit.panels import panel_params, panel_texts, press_in_panel
 
 pytestmark = pytest.mark.slow
 
@@ -129,7 +130,12 @@ def test_an_invalid_part_is_refused(api, part):
 
 @pytest.mark.parametrize(
     ("part", "level"),
-    [({"query": "q"}, 3), ({"query": "q", "width": 6}, 6), ({"query": "", "view": {}}, 6)],
+    [
+        ({"query": "q", "show": "number"}, 7),
+        ({"query": "q"}, 3),
+        ({"query": "q", "width": 6}, 6),
+        ({"query": "", "view": {}}, 6),
+    ],
 )
 def test_only_tiles_need_upgraded_nodes(part, level):
     body = KINDS["report"].read({"name": "a", "queries": [part]}).body
@@ -138,19 +144,45 @@ def test_only_tiles_need_upgraded_nodes(part, level):
     assert ApplyResources(save=(draft,)).required_level()[0] == level
 
 
+def pin(pages, report, *, is_number=False, **params):
+    """Pin a view of Explore to a new report."""
+    app = pages.open("explore.explore", **params)
+
+    def run():
+        app.session_state[MENU] = True
+        return app.run()
+
+    next(box for box in run().selectbox if box.label == "Report").set_value("")
+    field(run(), "Report name").set_value(report)
+    next(box for box in app.checkbox if "single number" in box.label).set_value(is_number)
+    next(button for button in app.button if button.label == "Pin tile").click()
+    return run()
+
+
+def test_a_pinned_number_opens_with_its_period(api, module_pages):
+    view = {"view_kind": "bars", "view_measure": "runs", "since": "90d"}
+    pin(module_pages, "Quarter", is_number=True, **view)
+    app = module_pages.open("reports.reports", report="default/quarter")
+    assert panel_texts(app, "large") == ["80"]
+    report = msgspec.convert(api.request("GET", "/api/v1/reports/default/quarter", PERIOD), Report)
+    assert b"Runs: 40 (40 in the previous period)" in render(report, "html").data
+    assert render(report, "pdf").data.startswith(b"%PDF")
+    files = zipfile.ZipFile(io.BytesIO(generate_report(api, "default/quarter", PERIOD, "csv")))
+    assert files.read(files.namelist()[0]).split()[-1] == b"40.0"
+
+
 def test_a_pinned_view_and_its_links_follow_the_filter(api, module_pages):
-    app = module_pages.open("explore.explore", view_kind="bars")
-    next(box for box in app.selectbox if box.label == "Dashboard").set_value("").run()
-    field(app, "Dashboard name").set_value("Night shift")
-    (link,) = links(press(app, "Pin tile"), "Open dashboard")
+    (link,) = links(pin(module_pages, "Night shift", view_kind="bars"), "Open report")
+    link = {"report": link["report"]}
     period = {"since": SINCE, "until": UNTIL}
     app = module_pages.open("reports.reports", **link, **period, report_tag="team:web")
     assert_rendered(app)
     assert "20 runs" in unescaped_texts(app)
-    assert links(app, "Explore")[0].items() >= {"view_tag": "team:web", **period}.items()
-    assert len(api.sql.run(links(app, "Open in SQL")[0])["rows"]) == 1
-    runs = module_pages.open("executions.executions", **links(app, "Show runs")[0])
-    assert len(api.sql.run(links(runs, "Open in SQL")[0])["rows"]) == 20
+    assert panel_params(app, "Explore")[0].items() >= {"view_tag": "team:web", **period}.items()
+    assert len(api.sql.run(panel_params(app, "Open in SQL")[0])["rows"]) == 1
+    runs = module_pages.open("executions.executions", **panel_params(app, "Show runs")[0])
+    press(runs, "Open in SQL")
+    assert len(api.sql.run(module_pages.went[-1][1])["rows"]) == 20
     assert api.request("GET", "/api/v1/executions", period | {"tag": "team:web"})["total"] == 20
 
 
@@ -173,24 +205,50 @@ def test_tiles_are_arranged_without_overwriting_another_edit(api, module_pages):
     definitions.create({"name": "edited", "queries": [first, second]})
     app = module_pages.open("reports.reports", report=ref)
 
-    def press_last(label):
-        [button for button in app.button if button.label == label][-1].click().run()
+    def stored():
         return definitions.read(ref)["queries"]
 
-    app.text_input(f"tile_{ref}_1_1_title").set_value("Slowest")
-    app.number_input(f"tile_{ref}_1_1_position").set_value(1)
-    app.button_group(f"tile_{ref}_1_1_width").set_value(4)
-    second |= {"query": "", "title": "Slowest", "width": 4, "height": 260}
-    assert press_last("Save tile") == [second, first]
-    definitions.patch(ref, {"queries": [second, first, first]})
-    assert press_last("Remove tile") == [second, first, first]
-    assert app.error
-    assert press_last("Remove tile") == [second, first]
+    field(press_in_panel(app, "Edit tile", 1), "Title").set_value("Slowest")
+    next(box for box in app.selectbox if box.label == "Measure").set_value("lateness")
+    next(box for box in app.number_input if box.label == "Position").set_value(1)
+    next(group for group in app.button_group if group.label == "Width").set_value(4)
+    press(app, "Save tile")
+    view = {"kind": "bars", "measure": "lateness"}
+    second = {"query": "", "view": view, "title": "Slowest", "width": 4}
+    assert stored() == [second, first]
+    definitions.patch(ref, {"queries": [second, first, second]})
+    assert press_in_panel(app, "Remove tile").toast
+    assert stored() == [second, first, second]
+    press_in_panel(app, "Remove tile")
+    assert stored() == [first, second]
+    press_in_panel(app, "Undo")
+    assert stored() == [second, first, second]
+
+
+def test_a_file_is_added_and_a_deleted_report_is_restored(api, module_pages):
+    created = api.report_definitions.create({"name": "kept", "queries": ["runs-by-job"]})
+    app = press(module_pages.open("reports.reports", report="default/kept"), "Add a job's file")
+    next(box for box in app.text_input if box.label == "Job" and not box.key).set_value("shop/web")
+    field(app, "File").set_value("chart.png")
+    assert "has no file chart.png" in unescaped_texts(press(app, "Save tile"))
+    assert "The report kept was deleted" in unescaped_texts(press(app, "Delete report"))
+    with pytest.raises(ApiError):
+        api.report_definitions.read("default/kept")
+    assert_rendered(press_in_panel(app, "Undo"))
+    first, file = api.report_definitions.read("default/kept")["queries"]
+    assert ([first], file["file"]["name"]) == (created["queries"], "chart.png")
+
+
+def test_the_endpoints_report_links_to_the_circuit_breakers(api, module_pages):
+    app = module_pages.open("reports.reports", report="endpoints")
+    assert_rendered(app)
+    press(app, "Circuit breakers and limits")
+    assert module_pages.went == [("circuit_breakers", {})]
 
 
 def test_a_period_without_runs_offers_today_and_a_month_is_scheduled_monthly(api, module_pages):
     app = press(module_pages.open("reports.reports", ns="empty"), "Include today")
-    assert app.session_state["report_live"]
+    assert app.query_params["report_live"] == "true"
     press(press(app, "Previous month"), "Schedule report")
     editor = module_pages.open("jobs.editor", **module_pages.went[-1][1])
     assert {"previous-month", "0 7 1 * *"} <= {box.value for box in editor.text_input}

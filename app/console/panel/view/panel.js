@@ -2,6 +2,7 @@
 const SVG = "http://www.w3.org/2000/svg"
 const SIDEBAR_PARAMS = ["ns", "zone"]
 const FOCUSABLE = "a:not([tabindex]),button,summary"
+const FILLER_WORDS = ["a", "an", "and", "for", "if", "is", "my", "of", "our", "the", "to"]
 const panels = new WeakMap()
 
 function urlOf({ page, params }) {
@@ -28,7 +29,29 @@ function build(content, isInSvg = false) {
   return Object.assign(made, { link, event })
 }
 
+// Hides the searchable parts that lack a word of the search field, and the groups without any left.
+function filter(root) {
+  const field = root.querySelector("input.search")
+  if (!field) return
+  const typed = field.value.toLowerCase().split(/\s+/)
+  const words = typed.filter((word) => word && !FILLER_WORDS.includes(word)).map((word) => word.replace(/(...)s$/, "$1"))
+  const hasMatch = (group) => Boolean(group.querySelector("[data-words]:not([hidden])"))
+  for (const part of root.querySelectorAll("[data-words]")) {
+    part.hidden = !words.every((word) => part.dataset.words.includes(word))
+  }
+  for (const group of root.querySelectorAll(":is(section,details):has([data-words]):not(:has(input))")) {
+    group.hidden = !hasMatch(group)
+    if (words.length) group.open = true
+  }
+  root.querySelector(".no-match")?.toggleAttribute("hidden", hasMatch(root))
+}
+
 function listen(root, state) {
+  root.addEventListener("input", ({ target }) => {
+    filter(root)
+    const { parameter } = target.dataset
+    if (parameter) history.replaceState(history.state, "", urlOf({ params: { [parameter]: target.value } }))
+  })
   root.addEventListener("click", (click) => {
     const { link, event } = click.target.closest("a,button") ?? {}
     for (const menu of root.querySelectorAll("details.menu[open]")) {
@@ -49,6 +72,7 @@ function listen(root, state) {
 function draw(root, data) {
   const focused = [...root.querySelectorAll(FOCUSABLE)].indexOf(root.getRootNode().activeElement)
   root.replaceChildren(...data.map((content) => build(content)))
+  filter(root)
   root.querySelectorAll(FOCUSABLE)[focused]?.focus({ preventScroll: true })
 }
 
