@@ -13,6 +13,6 @@ FEATURE = Feature(
         Command("config connection", "connections_cli:app", aliases=("connection",)),
     ),
     setup="identity_warnings:setup",
-    pages=("targets", "connections"),
+    pages=("circuit_breakers", "connections"),
     metrics=("metrics:collector",),
 )

@@ -14,7 +14,8 @@ from engine.core.clock import SystemClock, to_datetime
 from tests.kit.charts import charts_of, use_chart
 from tests.kit.fixtures.pages import links
 from tests.kit.page_node import PageNode, assert_rendered, texts
-from tests.kit.tables import table_of
+from tests.kit.panels import panel_params, panel_texts
+from tests.kit.tables import table_of, tables_of
 
 pytestmark = pytest.mark.slow
 
@@ -63,6 +64,12 @@ def open_page(node: PageNode, name: str, **params: str) -> tuple[AppTest, list[A
     return at, [rows(node, link) for link in links(at, "Open in SQL")]
 
 
+def open_report(node: PageNode, **params: str) -> tuple[AppTest, list[Any]]:
+    at = node.pages.open("reports.reports", **RANGE, **params)
+    assert_rendered(at)
+    return at, [rows(node, link) for link in panel_params(at, "Open in SQL")]
+
+
 def traces(at: AppTest, chart: int) -> list[dict[str, Any]]:
     return list(charts_of(at)[chart].traces)
 
@@ -104,7 +111,7 @@ def test_explore(node: PageNode, scope: dict[str, str]) -> None:
 
 
 def test_explore_has_the_costs_of_the_costs_page(node: PageNode) -> None:
-    _, (_, (job,)) = open_page(node, "costs.costs", ns="shop")
+    _, ((job,),) = open_page(node, "costs.cost_details", ns="shop")
     at, (intervals,) = open_page(node, "explore.explore", ns="shop", view_measure="cost")
     drawn = sum(value or 0 for value in traces(at, 0)[0]["y"])
     assert [drawn, sum(row["value"] for row in intervals)] == pytest.approx([job["cost"]] * 2, 1e-3)
@@ -119,27 +126,28 @@ def test_timeline(node: PageNode) -> None:
 
 
 def test_costs(node: PageNode) -> None:
-    at, (days, (job,)) = open_page(node, "costs.costs", ns="shop")
+    at, (_, days, (job,), _) = open_report(node, report="costs", ns="shop")
     (bars,) = traces(at, 0)
     assert bars["x"] == [day["day"] for day in days]
     assert bars["y"] == pytest.approx([day["cost"] for day in days], abs=0.01)
     assert (job["job"], job["runs"]) == (JOB, RUNS_IN_RANGE)
-    assert at.metric[0].value == f"${job['cost']:.2f}"
-    click(at, "cost_days", x=bars["x"][0], curve_number=0)
+    assert panel_texts(at, "figure")[0] == f"${job['cost']:.2f}"
+    click(at, "report_chart_0_0", x=bars["x"][0], curve_number=0)
     first_day = {"since": RANGE["since"], "until": f"{bars['x'][1]}T00:00:00Z"}
     assert node.pages.went[-1] == ("executions", first_day)
 
 
 @pytest.mark.parametrize("scope", [{"ns": "shop"}, {"report_job": JOB}, {"report_tag": TAG}])
 def test_report(node: PageNode, scope: dict[str, str]) -> None:
-    at, (totals, *sections) = open_page(node, "reports.reports", **scope)
-    assert totals[0]["runs"] == int(at.metric[0].value) == RUNS_IN_RANGE
-    shown = [table.value.iloc[:, 0].tolist() for table in at.dataframe]
-    assert shown == [[next(iter(row.values())) for row in rows] for rows in sections if rows]
+    at, (totals, *sections) = open_report(node, **scope)
+    assert totals[0]["runs"] == int(panel_texts(at, "figure")[0]) == RUNS_IN_RANGE
+    tables = tables_of(at)
+    assert [table.data["total"] for table in tables.values()] == [len(s) for s in sections if s]
+    assert tables["report_table_jobs"]["Job"] == [row["job"] for row in sections[-1]]
 
 
 def test_range_of_more_than_a_year_is_refused(node: PageNode) -> None:
-    (error,) = node.pages.open("costs.costs", since="400d").exception
+    (error,) = node.pages.open("costs.cost_details", since="400d").exception
     assert "366 days" in error.message
 
 

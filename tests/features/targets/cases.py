@@ -10,7 +10,7 @@ CASES = {
 WITHOUT_INPUT = ("list_protocols", "use_of_targets")
 
 PAGES = [
-    ("targets.targets", {}),
+    ("targets.circuit_breakers", {}),
     ("targets.connections", {}),
     ("targets.connections", {"id": "default/$resource:connection"}),
 ]

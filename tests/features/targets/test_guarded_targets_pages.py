@@ -1,4 +1,4 @@
-"""Tests for the Endpoints page."""
+"""Tests for the page of circuit breakers."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from engine.state.messages.targets import RecordTargets
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import tables_of
 
 
 @pytest.mark.slow
 def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
-    at = pages.open("targets.targets")
+    at = pages.open("targets.circuit_breakers")
     assert "No endpoint was called recently" in texts(at)
     client, store, target = pages.client, served.door.store, served.url.removeprefix("http://")
     client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
@@ -22,7 +23,7 @@ def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages:
     assert "testing]" in texts(at.run())
     assert "9 of 10 calls failed" in texts(at)
     for namespace, tables in (("default", 1), ("web", 0)):
-        assert len(pages.open("targets.targets", ns=namespace).dataframe) == tables
+        assert len(tables_of(pages.open("targets.circuit_breakers", ns=namespace))) == tables
     at.text_input(key="target_reason").input("a new disk")
     press(at, "Block")
     (opened,) = store.view.circuits()

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts.model_charts import forecast_chart
 from app.console.page import Page
+from app.console.panel import element, panel, parts
 from app.console.session import Console
+from app.console.table import Column, table
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import draw_chart
-from app.console.widgets.format import clock, percent, plain
+from app.console.widgets.format import display_now, percent, plain, short_time
 from app.console.widgets.layout import header, section
 from app.console.widgets.resource_form import edit_link, status_actions
 from engine.core.english import counted
@@ -20,23 +23,16 @@ from engine.core.english import counted
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page(
-    "Capacity",
-    ":material/groups:",
-    14,
-    "Reports",
-    keywords="workers autoscale scaling keda replicas pods hpa load plan",
-    kinds=("scaler",),
-    tab_once_used=("scaler",),
-)
+PAGE = Page("Capacity plan", ":material/groups:", 14, "Reports", hidden=True, kinds=("scaler",))
 NAMES_SHOWN: Final = 3
 BACKTEST_RESULT: Final = "capacity_played"
 
 
 def render(console: Console) -> None:
     with header(
-        "Capacity",
-        f"the workers needed for upcoming runs, based on their durations · {console.times}",
+        "Capacity plan",
+        f"the workers needed for upcoming runs · {console.times}",
+        parent=("Capacity", partial(console.go, "reports", report="capacity")),
     ):
         status_actions(console, "scaler", "autoscaler")
     scaler = _scaler(console)
@@ -88,20 +84,14 @@ def _plan(console: Console, plan: types.CapacityPlan) -> None:
 
 def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
     with section("Upcoming runs", "by hour, with the busiest jobs first", key="capacity_hours"):
-        st.dataframe(
-            pd.DataFrame(
-                {
-                    "from": [clock(hour["at"], console.zone) for hour in hours],
-                    "workers": [hour["workers"] for hour in hours],
-                    "runs": [hour["runs"] for hour in hours],
-                    "busiest jobs": [_names(hour["jobs"]) for hour in hours],
-                }
-            ),
-            hide_index=True,
-            height=300,
-            alt="The hours of the next day with their workers, runs and jobs",
-            column_config={"busiest jobs": st.column_config.TextColumn(width="large")},
-        )
+        columns: list[Column[types.CapacityHour]] = [
+            Column("From", lambda hour: short_time(hour["at"], console.zone, display_now())),
+            Column("Workers", itemgetter("workers"), order=itemgetter("workers"), style="number"),
+            Column("Runs", itemgetter("runs"), order=itemgetter("runs"), style="number"),
+            Column("Busiest jobs", lambda hour: _names(hour["jobs"]), style="prose"),
+        ]
+        identify = itemgetter("at", "at")
+        table(console, hours, columns, key="hours", noun="hour", identify=identify, page_size=12)
 
 
 def _names(jobs: list[types.CapacityJob]) -> str:
@@ -133,19 +123,14 @@ def _backtest(console: Console, scaler: str | None, namespaces: list[str] | None
             return
         st.markdown(plain(f"{backtest['why'][0].upper()}{backtest['why'][1:]}."))
         if backtest["planned"]:
-            st.dataframe(
-                pd.DataFrame(
-                    [_result(backtest["planned"]), _result(backtest["reactive"])],
-                    index=["planned scaling", "reactive scaling"],
-                ),
-                alt="The results of planned and reactive scaling",
-            )
+            outcomes = {"Planned": backtest["planned"], "Reactive": backtest["reactive"]}
+            lines = (parts.line(name, _result(outcome)) for name, outcome in outcomes.items())
+            panel(element("div", *lines), key="capacity_results")
 
 
-def _result(outcome: types.CapacityResult) -> dict[str, str]:
-    return {
-        "worker-hours": f"{outcome['worker_hours']:,.1f}",
-        "mean wait": f"{outcome['wait_mean_s']:,.1f} s",
-        "late runs": percent(outcome["late"]),
-        "scaling changes": f"{outcome['changes']:,}",
-    }
+def _result(outcome: types.CapacityResult) -> str:
+    return (
+        f"{outcome['worker_hours']:,.1f} worker-hours · "
+        f"mean wait {outcome['wait_mean_s']:,.1f} s · "
+        f"{percent(outcome['late'])} late runs · {counted(outcome['changes'], 'scaling change')}"
+    )

@@ -1,8 +1,8 @@
-"""Console page for the cost of runs by day and by group, and the reasons for changes."""
+"""Console page behind the Costs report: prices, budgets, savings and the reasons for changes."""
 
 from __future__ import annotations
 
-from functools import cache
+from functools import cache, partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
@@ -11,6 +11,7 @@ import streamlit as st
 from analytics.charts.units import dollars
 from app.client.saving import create_or_replace
 from app.console.page import Page
+from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.table import (
     Cell,
@@ -19,7 +20,6 @@ from app.console.table import (
     table,
     text,
 )
-from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
@@ -38,11 +38,11 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Costs",
+    "Prices and budgets",
     ":material/payments:",
     13,
     "Reports",
-    keywords="money bill price budget spend expensive dearer cheaper chargeback finops cloud",
+    hidden=True,
     kinds=("rate", "budget"),
 )
 GROUPS: Final = {
@@ -66,7 +66,8 @@ STATE_LABELS: Final = {"kept": "within budget"}
 
 
 def render(console: Console) -> None:
-    with header("Costs", f"times in {console.zone}"):
+    report = partial(console.go, "reports", report="costs")
+    with header("Prices and budgets", f"times in {console.zone}", parent=("Costs", report)):
         chosen = time_range_control(console, "month", presets=DAY_PRESETS)
         new_resource_button(console, "rate", "New price", _new_price)
     first, last = chosen.days
@@ -78,10 +79,8 @@ def render(console: Console) -> None:
     if not summary["total_cost"] and summary["unpriced_jobs"]:
         _first_rate(console, summary)
         return
-    _totals(summary)
+    _total(summary)
     _change_reasons(console, period, summary)
-    if summary["trend"]["days"]:
-        _days(console, summary, runs)
     _groups(console, period, runs)
     if console.may("budget:read"):
         _budgets(console)
@@ -146,22 +145,14 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
         st.caption("To set your own prices, or prices for particular jobs, choose **New price**.")
 
 
-def _totals(summary: types.CostSummary) -> None:
-    trend, parts = summary["trend"], summary["breakdown"]
-    beside = f"the same part of {trend['previous_period']}"
-    with st.container(horizontal=True):
-        st.metric(
-            summary["period"],
-            dollars(summary["total_cost"]),
-            dollars(trend["change"], signed=True),
-            delta_color="inverse" if trend["change"] else "off",
-            help=f"The change in cost is relative to {beside}",
-            border=True,
-        )
-        st.metric("Runs", f"{summary['execution_count']:,}", border=True, height="stretch")
-        st.metric("Cost of retries", dollars(parts["retries"]), border=True, height="stretch")
-        if parts["idle"]:
-            st.metric("Idle machines", dollars(parts["idle"]), border=True, height="stretch")
+def _total(summary: types.CostSummary) -> None:
+    trend = summary["trend"]
+    total = f"{counted(summary['execution_count'], 'run')} cost {dollars(summary['total_cost'])}."
+    change = (
+        f"That is {dollars(abs(trend['change']))} {'more' if trend['change'] > 0 else 'less'} than "
+        f"in the same part of {trend['previous_period']}."
+    )
+    panel(parts.answer(total, change if trend["change"] else ""), key="cost_total")
 
 
 def _change_reasons(console: Console, period: str, summary: types.CostSummary) -> None:
@@ -202,23 +193,6 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
 
 def _name(entry: types.CostReason | types.Saving) -> str:
     return f"{entry['namespace']}/{entry['job_name']}" if entry["namespace"] else entry["job_name"]
-
-
-def _days(console: Console, summary: types.CostSummary, runs: RunFilter) -> None:
-    days = summary["trend"]["days"]
-    chart = {
-        "title": "Cost by day",
-        "shape": "bars",
-        "unit": "number",
-        "labels": [day["date"] for day in days],
-        "series": {"dollars": [day["cost"] for day in days]},
-        "tones": ["calm"],
-    }
-    with section("Cost by day", "in US dollars", key="cost_days"):
-        explore_days(console, chart, runs, key="cost_days")
-        run_links(
-            console, runs, _costs_sql(console, runs.period, "day", "day"), {"zone": console.zone}
-        )
 
 
 def _costs_sql(console: Console, period: TimeRange, group: str, order: str) -> str:

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, Literal
+from collections.abc import Callable
+from functools import partial
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, Final, Literal
 
-import pandas as pd
 import streamlit as st
 
+from analytics.charts.units import milliseconds
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import Column, Link, badge, table, text
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import new_resource_button
 from engine.core.english import counted
@@ -19,15 +23,13 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Endpoints",
+    "Circuit breakers",
     ":material/target:",
     15,
     "Reports",
+    hidden=True,
     needs="execution:read",
-    keywords="targets circuit breaker block allow open close down slow host limits rate latency "
-    "errors outage retry",
     kinds=("target",),
-    tab_once_used=("target",),
 )
 LENGTHS: Final = ("15m", "1h", "4h", "1d")
 COLORS: Final = {"open": "orange", "half-open": "yellow", "closed": "green"}
@@ -36,7 +38,8 @@ LABELS: Final = {"open": "blocked", "half-open": "testing", "closed": "allowed"}
 
 
 def render(console: Console) -> None:
-    with header("Endpoints", f"servers that jobs called in the last 15 minutes · {console.times}"):
+    report = partial(console.go, "reports", report="endpoints")
+    with header("Circuit breakers", "the last 15 minutes", parent=("Endpoints", report)):
         if console.may("target:read"):
             console.link("Show limits", "resources", kind="Targets")
         new_resource_button(console, "target", "New limit")
@@ -51,7 +54,7 @@ def render(console: Console) -> None:
     for target in targets:
         if target["reason"] or target["by"]:
             _notice(console, target)
-    _table(targets)
+    _table(console, targets)
     left, right = st.columns([3, 2])
     with left:
         names = [target["target"] for target in targets]
@@ -74,35 +77,24 @@ def _notice(console: Console, target: types.TargetUse) -> None:
     st.markdown(f"{badge} **{plain(target['target'])}** {since}{until}{reason}{waiting}")
 
 
-def _table(targets: list[types.TargetUse]) -> None:
-    table = pd.DataFrame(
-        {
-            "state": [[LABELS[target["state"]]] for target in targets],
-            "endpoint": [target["target"] for target in targets],
-            "calls": [target["calls"] for target in targets],
-            "failed": [target["error_rate"] for target in targets],
-            "median (ms)": [target["p50_ms"] for target in targets],
-            "99th percentile (ms)": [target["p99_ms"] for target in targets],
-            "running": [target["running"] for target in targets],
-            "waiting": [target["waiting"] for target in targets],
-            "jobs": [target["jobs_total"] for target in targets],
-        }
-    )
-    st.dataframe(
-        table,
-        hide_index=True,
-        key="targets_table",
-        row_height=36,
-        alt=f"{counted(len(targets), 'endpoint')} with their calls, errors and latencies",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(LABELS.values()), color=list(COLORS.values())
-            ),
-            "failed": st.column_config.NumberColumn(format="percent"),
-            "waiting": st.column_config.NumberColumn(
-                help="The number of runs that are waiting for the endpoint to accept requests."
-            ),
-        },
+def _table(console: Console, targets: list[types.TargetUse]) -> None:
+    def number(title: str, name: str, show: Callable[[Any], str] = "{:,}".format) -> Column[Any]:
+        return Column(title, lambda row: show(row[name]), order=itemgetter(name), style="number")
+
+    columns: list[Column[types.TargetUse]] = [
+        Column("Endpoint", lambda row: text(row["target"], Link("", {"target": row["target"]}))),
+        Column("State", lambda row: badge(LABELS[row["state"]], COLORS[row["state"]])),
+        number("Calls", "calls"),
+        number("Failed", "error_rate", percent),
+        number("Median", "p50_ms", milliseconds),
+        number("99th percentile", "p99_ms", milliseconds),
+        number("Running", "running"),
+        number("Waiting", "waiting"),
+        number("Jobs", "jobs_total"),
+    ]
+    identify = itemgetter("target", "target")
+    table(
+        console, targets, columns, key="targets", noun="endpoint", identify=identify, page_size=15
     )
 
 
