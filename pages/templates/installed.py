@@ -1,61 +1,55 @@
-"""Console page for the jobs that were installed from templates, and their upgrades."""
+"""The marketplace's list of the jobs that were installed from templates, with their upgrades."""
 
 from __future__ import annotations
 
-import streamlit as st
+from typing import TYPE_CHECKING, Final
 
-from app.console.page import Page
+from app.console.panel import Content, Element, element, parts
 from app.console.session import Console
-from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header
+from app.console.table import Link
 from engine.core.english import counted
 
-PAGE = Page("Installed", ":material/inventory_2:", 1, "Marketplace", keywords="templates upgrade")
-STATES = {
-    "upgradable": ":orange-badge[:material/upgrade: upgrade available]",
-    "current": ":green-badge[up to date]",
-    "version_unknown": ":gray-badge[version no longer available]",
-    "gone": ":gray-badge[template withdrawn]",
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+STATES: Final = {
+    "upgradable": "upgrade available",
+    "current": "up to date",
+    "version_unknown": "version no longer available",
+    "gone": "template withdrawn",
 }
+SHOWN_MAX: Final = 1_000
 
 
-def render(console: Console) -> None:
-    with header("Installed templates"):
-        pass
+def installed_jobs(console: Console) -> list[Content]:
+    """Return the list of installed jobs, with those that can be upgraded first."""
     listed = console.client.templates.list_instances(namespace=console.namespace or None)
-    instances = listed["instances"]
-    if listed["upgradable"]:
-        st.caption(f"{counted(listed['upgradable'], 'job')} can be upgraded.")
-    if not instances:
-        empty_state(
-            "Nothing installed yet",
-            "Open a template, fill in its variables and install it. The job is then "
-            "listed here, with a notice when a newer version of the template is "
-            "available.",
-            key="installed",
-        )
-        return
-    order = list(STATES)
-    for job in sorted(
-        instances, key=lambda instance: (order.index(instance["state"]), instance["job_name"])
-    ):
-        with st.container(
-            border=True, horizontal=True, vertical_alignment="center", key=f"made_{job['job_id']}"
-        ):
-            version = job["version"] or "no version"
-            if job["state"] == "upgradable":
-                version += f" → {job['latest_version']}"
-            off = "" if job["enabled"] else " :gray-badge[disabled]"
-            name = f"{job['namespace']}/{job['job_name']}"
-            console.link(f"**{plain(name)}**", "job", id=job["job_id"])
-            st.markdown(
-                f"{STATES[job['state']]}{off} &nbsp;"
-                f":gray[{plain(job['template'])} · {plain(version)}]",
-                width="stretch",
-            )
-            if (
-                console.may("job:update", job["namespace"])
-                and job["state"] == "upgradable"
-                and st.button("Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:")
-            ):
-                console.go("template", job=job["job_id"], version="newest")
+    if not listed["instances"]:
+        hint = "A job that you install from a template is listed here, with its upgrades."
+        return [parts.answer("Nothing installed yet.", hint)]
+    order = [*STATES]
+    jobs = sorted(listed["instances"], key=lambda job: (order.index(job["state"]), job["job_name"]))
+    upgrades = f"{listed['upgradable']:,} can be upgraded." if listed["upgradable"] else ""
+    omitted = f"Only the first {SHOWN_MAX:,} are listed. Choose a namespace to see others."
+    return [
+        parts.answer(f"{counted(len(jobs), 'job')} from templates.", upgrades),
+        element("section", parts.items(*(_item(console, job) for job in jobs[:SHOWN_MAX]))),
+        parts.toned(omitted) if len(jobs) > SHOWN_MAX else None,
+        parts.no_match("No installed job matches."),
+    ]
+
+
+def _item(console: Console, job: types.TemplateInstance) -> Element:
+    is_upgradable = job["state"] == "upgradable"
+    version = (job["version"] or "no version") + f" → {job['latest_version']}" * is_upgradable
+    name = f"{job['namespace']}/{job['job_name']}"
+    upgrade = Link("template", {"job": job["job_id"], "version": "newest"})
+    may_upgrade = is_upgradable and console.may("job:update", job["namespace"])
+    item = parts.item(
+        name,
+        f"{job['template']} · {version}" + ("" if job["enabled"] else " · disabled"),
+        parts.toned(STATES[job["state"]], "warn" if is_upgradable else "muted"),
+        parts.link_button("Upgrade", upgrade) if may_upgrade else None,
+        target=Link("job", {"id": job["job_id"]}),
+    )
+    return parts.searchable(item, name, job["template"], job["title"])

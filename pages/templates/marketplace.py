@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-from itertools import groupby
 from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.page import Page
-from app.console.session import Console, show_error
-from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header
+from app.console.panel import Content, Element, element, panel, parts
+from app.console.session import Console
+from app.console.table import Link
+from app.console.widgets.layout import header
 from app.console.widgets.upload import uploaded_text
 from app.features.templates.calls import UNCONFIRMED, publish_yaml
+from app.features.templates.everyday_words import everyday_words
 from engine.model.templates.template import FEATURED
+from pages.templates.icons import template_icon
+from pages.templates.installed import installed_jobs
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page("Browse", ":material/storefront:", 0, "Marketplace", keywords="marketplace templates")
-COLUMNS = 3
+PAGE = Page(
+    "Marketplace", ":material/storefront:", 0, "Marketplace", keywords="templates installed upgrade"
+)
 CATEGORY_LABELS = {
     "backup": "Backup",
     "monitoring": "Monitoring",
@@ -32,103 +35,72 @@ CATEGORY_LABELS = {
     "integration": "Integration",
     "reporting": "Reporting",
 }
+SEARCH, CATEGORY, TAG, VIEW = "market_q", "market_category", "market_tag", "market_view"
+INSTALLED = "Installed"
 
 
 def render(console: Console) -> None:
-    if st.query_params.get("market_view") == "Installed":  # a URL of earlier releases
-        console.go("installed")
     with header("Marketplace", "Create jobs from ready-made templates."):
-        if console.may("template:create") and st.button(
-            "Publish template", icon=":material/publish:"
-        ):
+        if console.may("template:create") and st.button("Publish template"):
             _publish(console)
-    _templates(console)
+    is_installed = st.query_params.get(VIEW) == INSTALLED
+    category, tag = (st.query_params.get(name, "").strip() for name in (CATEGORY, TAG))
+    category = category if category in CATEGORY_LABELS else ""
+    content = installed_jobs(console) if is_installed else _templates(console, category, tag)
+    panel(_filters(INSTALLED if is_installed else category, tag), *content, key="marketplace")
 
 
-# ---- templates ----------------------------------------------------------------------------------
-
-
-def _templates(console: Console) -> None:
-    with st.container(horizontal=True, key="market_filters"):
-        search = st.text_input(
-            "Search",
-            key="market_q",
-            bind="query-params",
-            placeholder="postgres backup, Slack",
-            width=240,
-        )
-        tag = st.text_input("Tag", key="market_tag", bind="query-params", width=120)
-        category = st.pills(
-            "Category", list(CATEGORY_LABELS), key="market_category", bind="query-params"
-        )
-    try:
-        matches = console.client.templates.list(
-            q=search or None, category=category or None, tag=tag.strip() or None
-        )["templates"]
-    except ApiError as error:
-        show_error(error)
-        return
-    if console.namespace:
-        matches = [match for match in matches if match["namespace"] in (None, console.namespace)]
-    if not matches:
-        empty_state(
-            "No template matches",
-            "Change your search, or publish your own template. Any job can become a template.",
-            key="market",
-        )
-        return
-    confirmed = [match for match in matches if UNCONFIRMED not in match["tags"]]
-    if search or tag:
-        _cards(console, confirmed, "found")
-    else:
-        for name, templates in groupby(confirmed, _section):
-            in_section = list(templates)
-            title = CATEGORY_LABELS.get(name, "Common cron jobs")
-            st.markdown(f"#### {title} :gray[({len(in_section)})]")
-            _cards(console, in_section, name)
-    if unconfirmed := [match for match in matches if UNCONFIRMED in match["tags"]]:
-        st.markdown(f"#### Unconfirmed :gray[({len(unconfirmed)})]")
-        st.caption("These requests could not be confirmed against their vendors' documentation.")
-        _cards(console, unconfirmed, UNCONFIRMED)
-
-
-def _section(template: types.TemplateCard) -> str:
-    return FEATURED if FEATURED in template["tags"] else template["category"]
-
-
-def _cards(console: Console, templates: list[types.TemplateCard], key: str) -> None:
-    for row in range(0, len(templates), COLUMNS):
-        row_templates = templates[row : row + COLUMNS]
-        for position, (column, template) in enumerate(
-            zip(st.columns(COLUMNS), row_templates, strict=False)
-        ):
-            with (
-                column,
-                st.container(
-                    border=True, height="stretch", gap="xsmall", key=f"card_{key}_{row}_{position}"
-                ),
-            ):
-                _card(console, template)
-
-
-def _card(console: Console, template: types.TemplateCard) -> None:
-    namespace = template["namespace"]
-    namespace_param = {"namespace": namespace} if namespace else {}
-    console.link(
-        f":material/{template['icon']}: &nbsp;**{plain(template['title'])}**",
-        "template",
-        ref=f"{template['category']}/{template['name']}",
-        **namespace_param,
+def _filters(selected: str, tag: str) -> Element:
+    """Return the search field, and a link for each category and for the installed jobs."""
+    chips = [
+        parts.chip(label, Link("", {CATEGORY: name, VIEW: ""}), is_selected=name == selected)
+        for name, label in {"": "All", **CATEGORY_LABELS}.items()
+    ]
+    installed = Link("", {VIEW: INSTALLED, CATEGORY: "", TAG: ""})
+    return parts.row(
+        parts.search_field(
+            "Search: website, backup, Slack", st.query_params.get(SEARCH, ""), SEARCH
+        ),
+        *chips,
+        parts.chip(f"Remove the tag {tag}", Link("", {TAG: ""}), is_selected=True) if tag else None,
+        element("span.grow"),
+        parts.chip(INSTALLED, installed, is_selected=selected == INSTALLED),
     )
-    st.caption(plain(template["description"]))
-    st.space("stretch")
-    tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"] if tag != FEATURED]
-    if namespace:
-        tags.insert(0, f":violet-badge[:material/group: {plain(namespace)}]")
-    st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{template['version']}]]"]))
 
 
-# ---- publish ------------------------------------------------------------------------------------
+def _templates(console: Console, category: str, tag: str) -> list[Content]:
+    """Return the cards in sections: the common jobs first, and the unconfirmed ones last."""
+    listed = console.client.templates.list(category=category or None, tag=tag or None)["templates"]
+    titles = {FEATURED: "Common cron jobs", **CATEGORY_LABELS, UNCONFIRMED: "Unconfirmed"}
+    sections: dict[str, list[Element]] = {name: [] for name in titles}
+    for template in listed:
+        if not console.namespace or template["namespace"] in (None, console.namespace):
+            special = (name for name in (UNCONFIRMED, FEATURED) if name in template["tags"])
+            sections[next(special, template["category"])].append(_card(template))
+    captions = {UNCONFIRMED: "These could not be confirmed against their vendors' documentation."}
+    return [
+        *(
+            parts.section(titles[name], captions.get(name, ""), parts.cards(*cards))
+            for name, cards in sections.items()
+            if cards
+        ),
+        parts.no_match("No template matches. Try other words, or publish a template of your own."),
+    ]
+
+
+def _card(template: types.TemplateCard) -> Element:
+    category, namespace, tags = template["category"], template["namespace"], template["tags"]
+    params = {"ref": f"{category}/{template['name']}"} | (
+        {"namespace": namespace} if namespace else {}
+    )
+    card = parts.card(
+        parts.link(Link("template", params), template["title"], look="whole"),
+        template["description"],
+        template_icon(template),
+        parts.toned(f"{namespace} · {template['version']}" if namespace else ""),
+    )
+    texts = template["name"], template["title"], template["description"], category, *tags
+    return parts.searchable(card, *texts, everyday_words(category, tags))
 
 
 @st.dialog("Publish a template", width="large")

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.drafts import Draft, draft_of
 from app.console.page import Page
+from app.console.panel import element, panel, parts
 from app.console.saving import format_detail
 from app.console.session import Console, viewer_zone
 from app.console.widgets.button_keys import is_click_current
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
 
 
 PAGE = Page("Template", ":material/extension:", 10, "Marketplace", hidden=True)
+NEXT_RUNS_SHOWN = 3
 TAG_NOTICES = {
     UNCONFIRMED: "The request could not be confirmed against the vendor's documentation.",
     "starts-only": "A successful run means only that the service accepted the request.",
@@ -67,17 +69,17 @@ def _new_job(console: Console) -> None:
     draft = draft_of(f"template_{namespace}_{ref}", template)
     origin = "built in" if template["built_in"] else f"user-defined in {template['namespace']}"
     caption = f"{template['category']} · version {template['version']} · {origin}"
-    with header(template["title"], caption):
+    marketplace = "Marketplace", partial(console.go, "marketplace")
+    with header(template["title"], caption, parent=marketplace):
         install = console.may("job:create", template["namespace"] or "") and st.button(
             "Install",
             type="primary",
-            icon=":material/download:",
             shortcut="Ctrl+Enter",
             key=draft.button_key,
         )
     install = is_click_current(install, "install", ref, template["versions"])
     _introduction(template)
-    left, right = st.columns(2)
+    left, right = st.columns(2, gap="large")
     has_own_zone = template["variables"].get("timezone", {}).get("default") not in (None, "UTC")
     form = Form(console, draft, {} if has_own_zone else {"timezone": viewer_zone()})
     with left:
@@ -114,7 +116,7 @@ def _edit_job(console: Console, job: types.Job) -> None:
         button_slot = st.empty()
     template = _chosen_version(console, current, job["namespace"])
     _introduction(template)
-    left, right = st.columns(2)
+    left, right = st.columns(2, gap="large")
     form = Form(console, draft, current["values"])
     with left, section("Values", "∗ required", key="values"):
         # The merge also needs a lost value whose variable the chosen version has removed.
@@ -181,10 +183,8 @@ def _plan_changes(
 
 
 def _introduction(template: types.TemplateDetail) -> None:
-    st.caption(plain(template["description"]))
-    for tag, notice in TAG_NOTICES.items():
-        if tag in template["tags"]:
-            st.markdown(f":orange-badge[{tag}] {notice}")
+    notices = " ".join(notice for tag, notice in TAG_NOTICES.items() if tag in template["tags"])
+    panel(element("p", template["description"], " ", parts.toned(notices, "warn")), key="about")
 
 
 def _requirements(
@@ -277,12 +277,22 @@ def _preview(
                 "A job with this name already exists. Choose another name.", icon=":material/badge:"
             )
         st.markdown(f"**{plain(preview['words'])}**")
-        table = pd.DataFrame(fire_times(preview["next"], job["timezone"], console.zone))
-        alt_text = f"The next {counted(len(table), 'fire time')}"
-        st.dataframe(table, hide_index=True, key="template_next", alt=alt_text)
+        _next_runs(fire_times(preview["next"][:NEXT_RUNS_SHOWN], job["timezone"], console.zone))
         _request(job)
     with st.expander("Full job definition"):
         st.code(json.dumps(job, indent=2), language="json")
+
+
+def _next_runs(columns: dict[str, list[str]]) -> None:
+    """Show a line for each fire time, which names its time zones."""
+    lines = (
+        element(
+            "div.line",
+            " · ".join(f"{cell} ({name})" for name, cell in zip(columns, row, strict=True) if cell),
+        )
+        for row in zip(*columns.values(), strict=True)
+    )
+    panel(element("div", *lines), key="template_next")
 
 
 def _request(job: dict[str, Any]) -> None:
@@ -349,7 +359,6 @@ def _versions_and_export(
                 and st.button("Withdraw", icon=":material/delete:")
             ):
                 _confirm_withdraw(console, template)
-    console.link("All templates", "marketplace")
 
 
 @st.dialog("Withdraw this template?")

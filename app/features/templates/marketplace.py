@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 from urllib.parse import parse_qsl, quote, quote_plus, urlencode
 
+from app.features.templates.everyday_words import everyday_words
 from app.formats.definitions import read_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, redacted_url
@@ -149,7 +150,8 @@ def _match_score(template: Template, word: str) -> int:
         return 4
     if any(word in tag.casefold() for tag in template.tags):
         return 2
-    return int(word in f"{template.category} {template.description}".casefold())
+    others = everyday_words(template.category, template.tags)
+    return int(word in f"{template.category} {template.description} {others}".casefold())
 
 
 # ---- jobs created from templates ----------------------------------------------------------------

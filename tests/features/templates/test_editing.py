@@ -11,6 +11,7 @@ from app.client.errors import ApiError
 from app.features.templates.calls import publish_yaml
 from tests.features.templates.test_pages import install_digest, labelled
 from tests.kit.page_node import press, texts
+from tests.kit.panels import panel_links
 
 NUMBERS = count()
 SECRET = "${secret:password}"
@@ -135,4 +136,4 @@ def test_unconfirmed_templates_are_listed_last(module_pages):
     publish(module_pages.client, "apart-b", "http", tags=["apart"])
     at = module_pages.open("templates.marketplace", market_tag="apart")
     assert "Unconfirmed" in texts(at)
-    assert at.button[-1].label.endswith("a**")
+    assert panel_links(at)[-1][2]["ref"].endswith("apart-a")

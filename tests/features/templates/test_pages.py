@@ -70,7 +70,8 @@ def test_a_form_is_generated_from_the_variables_and_previewed(module_pages: Page
     publish_yaml(module_pages.client, f'{text}description: "![x](beacon)"\n', "forms")
     at = module_pages.open("templates.template", ref=DIGEST, namespace="forms")
     assert "beacon" in texts(at)
-    assert "![x]" not in texts(at), "images in a template's text are not rendered"
+    markdown = "".join(block.value for block in (*at.markdown, *at.caption))
+    assert "![x]" not in markdown, "images in a template's text are not rendered"
     assert at.number_input[0].value == 10
     assert labelled(at.toggle, "Loud").value
     labelled(at.text_input, "Team ∗").set_value("emea")
