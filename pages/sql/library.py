@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
+from app.console.panel import Element, panel, parts
 from app.console.session import Console
-from app.console.widgets.button_keys import resource_key
+from app.console.table import Link
+from app.console.widgets.button_keys import DROPPED
 from app.console.widgets.format import plain
-from app.console.widgets.layout import section
 from pages.sql.editor import TEXT
 
 if TYPE_CHECKING:
@@ -21,6 +22,8 @@ TAB: Final = "sql_tab"
 EDITOR, SAVED = "Editor", "Saved queries"
 QUERY: Final = "query"
 """URL parameter that names the open saved query."""
+RELOAD: Final = "sql_reload"
+"""URL parameter that loads the saved query again, even if it is already open."""
 LINK: Final = "sql"
 """URL parameter with the text of a query that is not saved."""
 FILLED_WITH: Final = "sql_filled_with"
@@ -35,7 +38,7 @@ SAMPLES: Final = (
     "lateness-by-hour",
     "failures-last-night",
 )
-SAMPLES_PER_ROW: Final = 3
+_STORED: Final = "sql_saved_queries"
 
 
 def ref_of(query: types.Query) -> str:
@@ -48,16 +51,13 @@ def find(saved: Mapping[str, types.Query], ref: str) -> types.Query | None:
     return saved.get(ref) or next((q for q in saved.values() if q["name"] == ref), None)
 
 
-def open_query(query: types.Query) -> None:
-    """Load a saved query into the editor with its default parameters, and run it."""
+def load_query(query: types.Query) -> None:
+    """Put a saved query into the editor, and reset the parameters that the URL does not have."""
     state = st.session_state
-    state[TEXT], state[FILLED_WITH] = query["sql"], ref_of(query)
-    state[TAB], state[RUN_NOW] = EDITOR, True
-    st.query_params[QUERY] = ref_of(query)
-    st.query_params.pop(LINK, None)
+    state[TEXT], state[FILLED_WITH] = query["sql"], st.query_params[QUERY]
     for parameter in query["parameters"]:
         name = parameter["name"]
-        if f"p_{name}" in state:
+        if f"p_{name}" in state and f"p_{name}" not in st.query_params:
             state[f"p_{name}"], state[f"t_{name}"] = default_text(parameter), parameter["type"]
 
 
@@ -66,68 +66,78 @@ def default_text(parameter: Mapping[str, Any]) -> str:
     return "" if parameter.get("default") is None else str(parameter["default"])
 
 
+def stored_queries(console: Console, *, is_fresh: bool) -> dict[str, types.Query]:
+    """Return all saved queries by reference. Unless `is_fresh`, the session's copy will do."""
+    saved: dict[str, types.Query] | None = st.session_state.get(_STORED)
+    linked = st.query_params.get(QUERY)
+    if saved is None or is_fresh or (linked and not find(saved, linked)):
+        listed = console.client.queries.list()["queries"]
+        saved = st.session_state[_STORED] = {ref_of(query): query for query in listed}
+    return saved
+
+
 def sample_queries(saved: Mapping[str, types.Query]) -> None:
     """Show a few built-in queries, each of which runs with one click."""
-    samples = [saved[name] for name in SAMPLES if name in saved]
-    st.markdown("**Sample queries**")
-    for first in range(0, len(samples), SAMPLES_PER_ROW):
-        for column, query in zip(st.columns(SAMPLES_PER_ROW), samples[first:], strict=False):
-            with column.container(border=True, height="stretch", gap=None):
-                _open_button(query)
-                st.caption(plain(query["description"]))
+    cards = (
+        parts.card(_open_link(saved[name]), saved[name]["description"])
+        for name in SAMPLES
+        if name in saved
+    )
+    everything = parts.link(Link("sql", {TAB: SAVED}), "All saved queries")
+    panel(parts.section("Sample queries", "", parts.cards(*cards), more=everything), key="samples")
 
 
 def saved_queries(console: Console, saved: Mapping[str, types.Query]) -> None:
-    """List the users' queries and the built-in ones. Clicking a title runs the query."""
-    search = st.text_input("Search", key="sql_search", width=320).strip().lower()
-    matches = [
-        query
-        for query in saved.values()
-        if search in f"{query['name']} {query['title']} {query['description']}".lower()
-    ]
+    """List the users' queries and the built-in ones. Clicking a query runs it."""
     own = [
-        query
-        for query in matches
+        _item(console, query)
+        for query in saved.values()
         if not query["built_in"] and console.namespace in ("", query["namespace"])
     ]
-    with section("Saved by users", key="own_queries"):
-        if not own and not search:
-            st.caption("No query has been saved yet. Write one in the editor and choose **Save**.")
-        _rows(console, own, search)
-    with section("Built in", key="built_in_queries"):
-        _rows(console, [query for query in matches if query["built_in"]], search)
+    built_in = [_item(console, query) for query in saved.values() if query["built_in"]]
+    hint = "No query has been saved yet. Write one in the editor and choose Save."
 
+    def delete(value: str) -> None:
+        ref, _, version = value.partition(" ")
+        if ref in saved and _version(saved[ref]) == version:
+            _delete_dialog(console, ref, saved[ref]["version"])
+        else:
+            st.toast(DROPPED, icon=":material/warning:")
 
-def _rows(console: Console, queries: list[types.Query], search: str) -> None:
-    if search and not queries:
-        st.caption("No query matches the search.")
-    for query in queries:
-        with st.container(horizontal=True, vertical_alignment="center"):
-            with st.container(width=260):
-                _open_button(query)
-            st.caption(plain(query["description"]), width="stretch")
-            if not query["built_in"]:
-                ref = ref_of(query)
-                st.caption(plain(ref), width="content")
-                if console.may("job:create") and st.button(
-                    "Schedule", key=f"schedule_{ref}", type="tertiary"
-                ):
-                    console.go("editor", writes=ref, report_namespace=query["namespace"])
-                if console.may("query:delete", query["namespace"]) and st.button(
-                    "Delete", key=resource_key("delete", query), type="tertiary"
-                ):
-                    _delete_dialog(console, ref, query["version"])
-
-
-def _open_button(query: types.Query) -> None:
-    st.button(
-        f"**{plain(query['title'] or query['name'])}**",
-        key=f"open_{ref_of(query)}",
-        icon=":material/play_arrow:",
-        type="tertiary",
-        on_click=open_query,
-        args=(query,),
+    panel(
+        parts.search_field("Search saved queries"),
+        parts.section("Saved by users", "", parts.items(*own) if own else parts.toned(hint)),
+        parts.section("Built in", "", parts.items(*built_in)),
+        parts.no_match("No query matches the search."),
+        key="saved_queries",
+        actions={"delete": delete},
     )
+
+
+def _version(query: types.Query) -> str:
+    return f"{query.get('created_at')}/{query['version']}"
+
+
+def _item(console: Console, query: types.Query) -> Element:
+    ref, entries = ref_of(query), []
+    if not query["built_in"] and console.may("job:create"):
+        editor = Link("editor", {"writes": ref, "report_namespace": query["namespace"]})
+        entries.append(parts.link_button("Schedule", editor))
+    if not query["built_in"] and console.may("query:delete", query["namespace"]):
+        entries.append(parts.button("Delete", "delete", f"{ref} {_version(query)}"))
+    item = parts.item(
+        _open_link(query),
+        query["description"],
+        parts.toned("" if query["built_in"] else ref),
+        parts.menu(f"More about {ref}", *entries),
+    )
+    return parts.searchable(item, ref, query["title"], query["description"])
+
+
+def _open_link(query: types.Query) -> Element:
+    """Return the link that opens a query in the editor with its default parameters, and runs it."""
+    target = Link("sql", {QUERY: ref_of(query), RELOAD: "true"})
+    return parts.link(target, query["title"] or query["name"], look="whole")
 
 
 @st.dialog("Save query")
@@ -168,6 +178,7 @@ def save_dialog(console: Console, fields: dict[str, Any], query: types.Query | N
         "save_query", lambda key: write(document, idempotency_key=key), f"{plain(name)} saved"
     )
     if saved is not None:
+        st.session_state.pop(_STORED, None)
         st.session_state[FILLED_WITH] = st.query_params[QUERY] = ref_of(saved)
         st.rerun()
 

@@ -1,20 +1,19 @@
-"""Shows the result of a SQL query as a chart and a table, with download buttons."""
+"""Shows the result of a SQL query as a chart and a table, with its Export menu."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from analytics.reports.query import QueryResult
+from analytics.reports.query import result_table as table_of
 from app.console.session import Console
-from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
+from app.console.widgets.downloads import DOWNLOAD_MB_MAX, Download, collect_download, export_menu
 from app.console.widgets.format import clock
-from app.console.widgets.layout import section
+from app.console.widgets.result_table import result_table
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from engine.core.english import counted
@@ -24,56 +23,43 @@ from pages.sql.result_chart import result_chart
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-LINKED_IDS: Final = {r"exe_[0-9a-f]{20}": "execution", r"job_[0-9a-f]{20}": "job"}
+PAGE_SIZE: Final = 25
 
 
-def query_result_card(console: Console, query: dict[str, Any]) -> None:
+def query_result(console: Console, query: dict[str, Any]) -> None:
     """Show the query result in `answer`. Downloads rerun its `sql` with its `parameters`."""
     result: types.SqlRows = query["answer"]
-    columns = distinct_columns(result["columns"])
-    table = pd.DataFrame(result["rows"], columns=[column["name"] for column in columns])
+    first = QueryResult(
+        distinct_columns(result["columns"]), result["rows"], result["truncated"], ""
+    )
     rows = counted(result["row_count"], "row")
     count = f"more than {rows}" if result["truncated"] else rows
-    with section("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
-        if notice := result.get("notice"):
-            st.warning(notice, icon=":material/history:")
-        chart, downloads = st.container(), st.container(horizontal=True)
-        _rows(console, table)
-        if result["truncated"]:
-            st.caption(
-                f"The table has the first {rows}, but a chart covers all. Downloads hold up to "
-                f"{REPORT_ROWS_MAX['pdf']:,} rows as PDF and {REPORT_ROWS_MAX['xlsx']:,} as Excel. "
-                f"CSV, Arrow and Parquet have all rows, but fail above {DOWNLOAD_MB_MAX} MB; use "
-                "`chronosctl sql --file` for larger results."
-            )
-        st.caption(_freshness(result["as_of"], console.zone))
-        if result["rows"]:
-            with chart:  # after the rows, because it may take a while
-                first = QueryResult(columns, result["rows"], result["truncated"], "")
-                result_chart(console, query, first)
-        with downloads:
-            _report_downloads(console, query)
-            _data_downloads(console, query)
-
-
-def _rows(console: Console, table: pd.DataFrame) -> None:
-    """Show a result's rows. The IDs of runs and jobs open their pages in a new tab."""
-    if table.empty:
-        st.caption("No rows match.")
-        return
-    pages = {
-        name: page
-        for name in table.columns
-        for pattern, page in LINKED_IDS.items()
-        if all(isinstance(cell, str) and re.fullmatch(pattern, cell) for cell in table[name])
-    }
-    st.dataframe(
-        table.assign(**{name: f"{page}?id=" + table[name] for name, page in pages.items()}),
-        key="sql_table",
-        hide_index=True,
-        column_config=dict.fromkeys(pages, st.column_config.LinkColumn(display_text="=(.*)")),
-        alt=f"The query result, {counted(len(table), 'row')}: {', '.join(table.columns)}",
+    heading = st.container(horizontal=True, vertical_alignment="center")
+    heading.markdown(
+        f"**Result** &nbsp; :gray[{count} in {result['elapsed_ms']:.0f} ms]", width="stretch"
     )
+    if notice := result.get("notice"):
+        st.warning(notice, icon=":material/history:")
+    chart = st.container()
+    if result["rows"]:
+        result_table(console, table_of("result", "", first), key="sql_table", page_size=PAGE_SIZE)
+    else:
+        st.caption("No rows match.")
+    if result["truncated"]:
+        st.caption(
+            f"The table has the first {rows}, but a chart covers all. Downloads hold up to "
+            f"{REPORT_ROWS_MAX['pdf']:,} rows as PDF and {REPORT_ROWS_MAX['xlsx']:,} as Excel. "
+            f"CSV, Arrow and Parquet have all rows, but fail above {DOWNLOAD_MB_MAX} MB; use "
+            "`chronosctl sql --file` for larger results."
+        )
+    st.caption(_freshness(result["as_of"], console.zone))
+    if result["rows"]:
+        with chart:  # after the rows, because it may take a while
+            result_chart(console, query, first, heading.popover("Chart", key="sql_chart_menu"))
+    with heading:
+        export_menu(
+            [*_report_downloads(console, query), *_data_downloads(console, query)], key="sql"
+        )
 
 
 def _freshness(as_of: str | None, zone: str) -> str:
@@ -85,8 +71,8 @@ def _freshness(as_of: str | None, zone: str) -> str:
     )
 
 
-def _report_downloads(console: Console, query: Mapping[str, Any]) -> None:
-    """Show the buttons that export the query, with the chart that is shown, as a report."""
+def _report_downloads(console: Console, query: Mapping[str, Any]) -> list[Download]:
+    """Return the exports of the query as a report, with the chart that is shown."""
     request = {field: query[field] for field in ("sql", "parameters", "chart", "columns")}
     request["chart_all_rows"] = True
     if query["title"]:
@@ -96,11 +82,13 @@ def _report_downloads(console: Console, query: Mapping[str, Any]) -> None:
         limit = REPORT_ROWS_MAX[form]  # the page and the report say if it applies
         return download_report(console.client, request | {"format": form, "limit": limit}).data
 
-    for form, label in (("pdf", "PDF"), ("xlsx", "Excel")):
-        _download_button(label, partial(fetch, form), f"chronos-{query['name']}.{form}")
+    return [
+        Download(label, partial(fetch, form), f"chronos-{query['name']}.{form}")
+        for form, label in (("pdf", "PDF"), ("xlsx", "Excel"))
+    ]
 
 
-def _data_downloads(console: Console, query: Mapping[str, Any]) -> None:
+def _data_downloads(console: Console, query: Mapping[str, Any]) -> list[Download]:
     request: types.SqlRequest = {
         "sql": query["sql"],
         "parameters": query["parameters"],
@@ -109,11 +97,7 @@ def _data_downloads(console: Console, query: Mapping[str, Any]) -> None:
     def fetch(form: str) -> bytes:
         return collect_download(console.client.stream_query(request, MEDIA[form]))
 
-    for form, label in (("csv", "CSV"), ("arrow", "Arrow"), ("parquet", "Parquet")):
-        _download_button(label, partial(fetch, form), f"chronos.{form}")
-
-
-def _download_button(label: str, fetch: Callable[[], bytes], file_name: str) -> None:
-    st.download_button(
-        label, fetch, file_name, icon=":material/download:", key=f"d_{label}", on_click="ignore"
-    )
+    forms = {"csv": "CSV", "arrow": "Arrow", "parquet": "Parquet"}
+    return [
+        Download(label, partial(fetch, form), f"chronos.{form}") for form, label in forms.items()
+    ]

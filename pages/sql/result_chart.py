@@ -34,14 +34,14 @@ KINDS: Final = {
 }
 
 
-def result_chart(console: Console, request: dict[str, Any], result: QueryResult) -> None:
-    """Show a result's chart and its controls, and store their values in the request's `chart`."""
+def result_chart(console: Console, request: dict[str, Any], result: QueryResult, menu: Any) -> None:
+    """Show a result's chart, and in `menu` the controls that set the request's `chart`."""
     names = tuple(column["name"] for column in result.columns)
     chosen = st.session_state.setdefault(CHOSEN, {})
     default = complete_options(QueryChart(), result)
     start = chosen.get(names) or _saved_chart(request, result) or default
     figures = st.container(gap="xsmall")
-    with st.container(horizontal=True):
+    with menu, st.container(horizontal=True, width=480):
         options = chosen[names] = _controls(result, start, default, request["id"])
     is_needless = options == default == NO_CHART
     request["chart"] = None if is_needless else options.model_dump(exclude_defaults=True)

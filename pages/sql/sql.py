@@ -19,9 +19,9 @@ from app.features.sql.calls import EXPLAIN_COLUMNS, translate_question
 from engine.core.ids import new_query_id
 from engine.model.parameter import names_in
 from pages.sql import library
-from pages.sql.editor import TEXT, sql_editor
+from pages.sql.editor import TEXT, is_editor_shown, sql_editor
 from pages.sql.library import FILLED_WITH, LINK, QUERY
-from pages.sql.query_result import query_result_card
+from pages.sql.query_result import query_result
 from pages.sql.result_chart import CHOSEN
 from pages.sql.tables import describe_tables, table_browser
 
@@ -45,11 +45,11 @@ LINK_MAX: Final = 2_000
 
 def render(console: Console) -> None:
     with header("SQL", "Query the run history in DuckDB's SQL dialect. Times are in UTC."):
-        st.button("New query", icon=":material/add:", on_click=_new_query)
+        st.button("New query", on_click=_new_query)
     editor_tab, saved_tab = st.tabs(
         [library.EDITOR, library.SAVED], key=library.TAB, bind="query-params"
     )
-    saved = {library.ref_of(query): query for query in console.client.queries.list()["queries"]}
+    saved = library.stored_queries(console, is_fresh=bool(saved_tab.open) or not is_editor_shown())
     if saved_tab.open:
         with saved_tab:
             library.saved_queries(console, saved)
@@ -68,7 +68,7 @@ def _new_query() -> None:
 
 
 def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
-    left, right = st.columns([3, 1])
+    left, right = st.columns([3, 1], gap="medium")
     with left:
         with st.container(gap="xsmall"):
             _ask(console)
@@ -92,13 +92,13 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
             library.sample_queries(saved)
         with toolbar:  # after the result, whose controls choose the chart
             document = query_document(sql, values, query)
-            if console.may("query:update") and st.button("Save", icon=":material/save:"):
+            if console.may("query:update") and st.button("Save"):
                 library.save_dialog(console, document, query)
             if "answer" in st.session_state.get(REQUEST, {}):
                 pin_button(console, query["title"] if query else "Query result", query=document)
     with right:
-        _recent()
         table_browser(console)
+        _recent()
 
 
 def _fill(query: types.Query | None) -> None:
@@ -107,9 +107,9 @@ def _fill(query: types.Query | None) -> None:
     A saved query is also run. SQL from the URL is not, since anyone can write such a link.
     """
     linked = st.query_params.get(LINK)
-    if query and st.session_state.get(FILLED_WITH) != st.query_params[QUERY]:
-        st.session_state[FILLED_WITH] = st.query_params[QUERY]
-        st.session_state[TEXT] = query["sql"]
+    is_reloaded = st.query_params.pop(library.RELOAD, None)
+    if query and (is_reloaded or st.session_state.get(FILLED_WITH) != st.query_params[QUERY]):
+        library.load_query(query)
         st.session_state[library.RUN_NOW] = not linked or linked.strip() == query["sql"].strip()
     if linked and st.session_state.get(LINKED) != linked:
         st.session_state[LINKED] = st.session_state[TEXT] = linked
@@ -203,10 +203,10 @@ def _buttons(
     is_submitted: bool,
 ) -> None:
     run = st.button("Run", type="primary", icon=":material/play_arrow:", shortcut="Ctrl+Enter")
-    plan = st.button(
-        "Explain", icon=":material/account_tree:", help="Show the query plan without running it"
+    chosen = st.menu_button(
+        "Plan", ["Explain", "Analyze"], help="Explain shows the query plan. Analyze also runs it."
     )
-    analyze = st.button("Analyze", icon=":material/timer:", help="Run the query and show its plan")
+    plan, analyze = chosen == "Explain", chosen == "Analyze"
     if not (run or plan or analyze or is_submitted):
         return
     if not sql.strip():
@@ -275,7 +275,7 @@ def _running(console: Console) -> None:
     request = st.session_state[REQUEST]
     if _is_finished(request):
         st.rerun()
-    with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
+    with st.container(horizontal=True, vertical_alignment="center", key="running"):
         st.markdown(":material/hourglass_top: Running", width="stretch")
         if st.button("Cancel", icon=":material/stop:", key="sql_cancel"):
             console.attempt(lambda: console.client.sql.cancel(request["id"]))
@@ -300,7 +300,7 @@ def _outcome(console: Console) -> None:
         with section("Plan", key="plan"):
             st.code("".join(str(plan) for _, plan in request["answer"]["rows"]), language=None)
     else:
-        query_result_card(console, request)
+        query_result(console, request)
 
 
 def _show_sql_error(error: ApiError) -> None:

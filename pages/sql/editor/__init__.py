@@ -23,6 +23,11 @@ _SYNCED: Final = "sql_editor_synced"
 _editor = bundled_component("chronos_sql", "sql-editor", "show")
 
 
+def is_editor_shown() -> bool:
+    """Return whether the editor is on the screen already, which it is not when the page opens."""
+    return _COMPONENT in st.session_state
+
+
 def sql_editor(tables: Sequence[Mapping[str, Any]]) -> tuple[str, bool]:
     """Show the editor, and return its text and whether the user pressed Ctrl+Enter in it."""
     state = st.session_state

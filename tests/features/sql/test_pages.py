@@ -11,13 +11,15 @@ from tests.kit.charts import charts_of
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import buttons, press, texts
+from tests.kit.panels import panel_params, panel_texts, press_in_panel
+from tests.kit.tables import table_of, tables_of
 
 
 def test_a_sample_query_runs_with_one_click(module_pages: Pages) -> None:
     assert set(SAMPLES) <= set(built_in_names())
     at = module_pages.open("sql.sql")
     assert "Write a query first" in texts(press(at, "Run"))
-    at.button(key="open_runs-per-day").click().run()
+    at.query_params.update(*panel_params(at, "Runs per day"))
     wait_for(lambda: "Cancel" not in buttons(at.run()), what="the query has ended")
     assert "No rows match" in texts(at)
     assert at.query_params["query"] == "runs-per-day"
@@ -37,11 +39,11 @@ def test_saved_queries_follow_the_namespace_and_open_in_the_editor(module_pages:
         sql = f"SELECT '{namespace}'"
         module_pages.client.queries.create({"name": namespace, "namespace": namespace, "sql": sql})
     at = module_pages.open("sql.sql", sql_tab="Saved queries", ns="ops")
-    assert not {"Run", "**Shop**"} & set(buttons(at))
-    press(at, "**Ops**")
+    assert not panel_params(at, "Shop")
+    at = module_pages.open("sql.sql", **panel_params(at, "Ops")[0])
     assert "Run" in buttons(at)
     assert at.session_state["sql_text"] == "SELECT 'ops'"
-    wait_for(lambda: at.run().dataframe, what="the query has ended")
+    wait_for(lambda: tables_of(at.run()), what="the query has ended")
 
 
 def result_of(pages: Pages, sql: str):
@@ -85,19 +87,20 @@ def test_the_saved_chart_is_the_one_on_the_screen(module_pages: Pages, settings,
             button.click()
     at.run()
     at = module_pages.open("sql.sql", query=name)
-    wait_for(lambda: at.run().dataframe, what="the query has ended")
+    wait_for(lambda: tables_of(at.run()), what="the query has ended")
     assert figures(at) == shown
     report = module_pages.client.send("GET", f"/api/v1/reports/default/{name}").json()["data"]
     assert report["sections"][0]["charts"] == at.session_state[REQUEST].get("panels", [])
 
     press(at, "New query")
-    assert (at.session_state["sql_text"], len(at.dataframe)) == ("", 0)
+    assert (at.session_state["sql_text"], len(tables_of(at))) == ("", 0)
     assert "query" not in at.query_params
 
 
 def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pages) -> None:
     at = result_of(module_pages, "SELECT 'exe_1' AS id, 2 AS id, 3 AS id")
-    assert at.dataframe[0].value.to_dict("records") == [{"id": "exe_1", "id_1": 2, "id_2": 3}]
+    table = table_of(at, "sql_table")
+    assert [table[name] for name in ("id", "id_1", "id_2")] == [["exe_1"], ["2"], ["3"]]
     assert figures(at)
     assert not figures(choose(at, {"Chart type": "none"}))
 
@@ -105,7 +108,7 @@ def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pag
 def test_run_ids_in_a_result_are_links(module_pages: Pages) -> None:
     run = "exe_" + "a" * 20
     at = result_of(module_pages, f"SELECT '{run}' AS id")
-    assert at.dataframe[0].value["id"].tolist() == [f"execution?id={run}"]
+    assert table_of(at, "sql_table").links("id") == [("execution", {"id": run})]
 
 
 def test_a_chart_has_a_panel_per_value_and_shows_text_as_text(module_pages: Pages) -> None:
@@ -117,7 +120,26 @@ def test_a_chart_has_a_panel_per_value_and_shows_text_as_text(module_pages: Page
 
 @pytest.mark.parametrize("value", ["'infinity'::DATE", "NULL::DATE"])
 def test_a_value_that_cannot_be_drawn_leaves_the_rows(module_pages: Pages, value: str) -> None:
-    assert result_of(module_pages, f"SELECT {value} AS day, 1 AS runs").dataframe
+    assert tables_of(result_of(module_pages, f"SELECT {value} AS day, 1 AS runs"))
+
+
+def test_a_result_is_formatted_and_sorts_by_its_values(module_pages: Pages) -> None:
+    sql = "SELECT TIMESTAMP '2025-11-25 14:30' AS moment, unnest([120000, NULL, 9]) AS n"
+    table = table_of(result_of(module_pages, sql), "sql_table")
+    assert table["moment"][0] == "Tue 25 Nov 2025, 14:30"
+    assert table.send(sort="column_1")["n"] == ["9", "120,000", ""]
+
+
+def test_saved_queries_are_not_fetched_again_by_a_click(module_pages: Pages, monkeypatch) -> None:
+    at = module_pages.open("sql.sql")
+    monkeypatch.delattr(type(module_pages.client.queries), "list")
+    assert not press(at, "Run").exception
+
+
+def test_everyday_tables_come_first_and_show_their_size_on_request(module_pages: Pages) -> None:
+    at = module_pages.open("sql.sql")
+    assert panel_texts(at, "fold")[0].startswith("runs ")
+    assert "0 rows" in panel_texts(press_in_panel(at, "Show size and examples"), "fold")[0]
 
 
 def test_explain_shows_a_drawing_of_the_plan(module_pages: Pages) -> None:
