@@ -26,6 +26,8 @@ _RELATIVE: Final = re.compile(
     r"(?P<unit>s|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)(?P<past> ago)?",
     re.IGNORECASE,
 )
+_TIME_FIRST: Final = re.compile(rf"^(\d\d?:\d\d(?::\d\d)?) ({'|'.join(_NAMED)})\b", re.IGNORECASE)
+"""Matches the console's "02:00 today", which is read as "today 02:00"."""
 _ABSOLUTE: Final = re.compile(
     rf"""(?: (?P<named>{"|".join(_NAMED)})
            | (?P<iso>\d{{4}}-\d\d-\d\d)
@@ -72,7 +74,7 @@ def parse_moment(
     Raises:
         InvalidDocument: the text is not a valid time.
     """
-    normalized = " ".join(text.split())
+    normalized = _TIME_FIRST.sub(r"\2 \1", " ".join(text.split()))
     try:
         tz = ZoneInfo(zone) if zone else None
         return from_datetime(
@@ -165,9 +167,10 @@ def _day(match: re.Match[str], today: date, *, looks_ahead: bool) -> date:
         return latest + timedelta(weeks=1) if looks_ahead else latest
     month_number = MONTH_WORDS.index(month[:3].lower()) + 1
     day = date(int(match["year"] or today.year), month_number, int(number))
-    if looks_ahead and day < today and not match["year"]:
+    has_year = match["year"] or weekday == day.weekday()  # the weekday rules out adjacent years
+    if looks_ahead and day < today and not has_year:
         day = day.replace(year=day.year + 1)
-    elif not looks_ahead and day > today and not match["year"]:
+    elif not looks_ahead and day > today and not has_year:
         day = day.replace(year=day.year - 1)
     if weekday not in (None, day.weekday()):
         raise _Contradiction(f"the weekday does not match the date: {day} is a {day:%A}")

@@ -176,8 +176,7 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
         trigger = TRIGGERS.get(run["trigger"], run["trigger"])
         if not (summary or warning):
             return trigger
-        notes = (failure_line(run) or warning) if summary else "", trigger
-        return lines(summary or warning, " · ".join(filter(None, notes)))
+        return lines(lines(summary, failure_line(run) or warning) if summary else warning, trigger)
 
     def lateness(run: types.Execution) -> Cell:
         return milliseconds(run.get("lateness_ms") if run["trigger"] == "schedule" else None)

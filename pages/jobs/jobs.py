@@ -62,8 +62,8 @@ def _menu_actions(console: Console) -> dict[str, Callable[[], object]]:
     actions: dict[str, tuple[str, Callable[[], object]]] = {
         "New workflow": ("workflow:create", partial(console.go, "workflow", new="1")),
         "Import jobs": ("job:create", partial(console.go, "import_wizard")),
-        "Show pauses": ("", partial(console.go, "jobs", jobs_state="paused")),
-        "Show deleted jobs": ("", partial(console.go, "jobs", jobs_state="deleted")),
+        "Pause jobs": ("pause:create", partial(console.go, "jobs", jobs_state="paused")),
+        "Restore a deleted job": ("job:create", partial(console.go, "jobs", jobs_state="deleted")),
         "Undo a bulk change": ("job:update", partial(undo_dialog, console)),
     }
     return {label: action for label, (needs, action) in actions.items() if console.may(needs)}

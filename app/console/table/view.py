@@ -160,9 +160,15 @@ def report_result(key: str, result: Result) -> None:
     st.session_state[f"_{key}_result"] = result
 
 
-def show_actions(key: str, actions: Sequence[Action[R]]) -> None:
-    """Show the dialog and the result of `start_action` for rows that a panel draws as `key`."""
+def show_actions(
+    key: str, actions: Sequence[Action[R]], started: tuple[str, list[Item]] | None
+) -> None:
+    """Show the dialog and the result of an action on rows that the panel `key` has drawn.
+
+    `started` has the label and the rows of an action that the user has just chosen.
+    """
     state = _state(key, None)
+    state.pending = started or state.pending
     _continue_action(state, actions)
     _show_result(state, key)
 

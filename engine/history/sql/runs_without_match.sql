@@ -11,5 +11,5 @@ GROUP BY execution_id
 HAVING bool_and(
     outcome IN ('success', 'failed')
     AND NOT regexp_matches(response, '[\x1b\r]')
-    AND len(list_filter(string_split(response, chr(10)), line -> regexp_matches(line, $pattern))) = 0
+    AND len(list_filter(string_split(response, chr(10)), lambda line: regexp_matches(line, $pattern))) = 0
 )

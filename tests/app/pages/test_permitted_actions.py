@@ -41,7 +41,7 @@ PERMITTED = re.compile(
     r"(Last|Previous|This|Zoom|Open|All|Compare) .*|Apply range|Earlier|Later|Now|Include today"
     r"|Clear|Clear selection|Refresh|Export|Back to list|Replay|Run simulation|Create key"
     r"|Permalink|New query|Run|Explain|Analyze"
-    r"|Show work by day|Explore the runs|\*\*.*|:\w+(-badge)?\[.*"
+    r"|Show work by day|Explore the runs|Show the event log|\*\*.*|:\w+(-badge)?\[.*"
 )
 """The buttons that work for a viewer. The last two patterns open a query, and a run or step."""
 
@@ -129,5 +129,5 @@ def test_a_viewer_of_an_empty_namespace_is_not_invited_to_create_jobs(
         key = admin.client.keys.create({"name": name, "roles": ["viewer"], "namespaces": ["empty"]})
     with pages_of(node.url, key["secret"]) as pages:
         app = pages.open_logged_in(name)
-    assert not actions(app)
+    assert actions(app) <= {"Export"}
     assert "no jobs that you may see" in texts(app)

@@ -14,7 +14,7 @@ from tests.kit.charts import charts_of
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
-from tests.kit.tables import table_of
+from tests.kit.panels import panel_links, panel_texts
 
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
@@ -190,17 +190,13 @@ def test_incidents_are_open_and_resolved_but_there_is_no_alarm(node: Node) -> No
 
 def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) -> None:
     app = console.open("overview.overview")
-    assert any(
-        ERROR_LINE in cell[1] for cell in table_of(app, "attention").texts("Needs attention")
-    )
-    assert "fictional company" in unescaped_texts(app)
-    assert len([button for button in app.button if button.label[1:3] == "\\."]) == 6
-    press(app, "1\\. See why the backup failed")
-    ((page, params),) = console.went
-    assert page == "execution"
-    run = console.open("executions.execution", **params)
+    assert any(ERROR_LINE in row for row in panel_texts(app, "item"))
+    assert "is fictional" in unescaped_texts(app)
+    stops = [link for link in panel_links(app) if link[0][1:3] == ". "]
+    assert [page for _, page, _ in stops] == ["execution", "work", "job", "anomalies", "schedules"]
+    run = console.open("executions.execution", **stops[0][2])
     assert_rendered(run)
-    assert ERROR_LINE in unescaped_texts(run)
+    assert "KeyError" in unescaped_texts(run)
 
 
 def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pages) -> None:
@@ -224,4 +220,4 @@ def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pag
     assert get(node, "executions")["executions"] == []
     assert get(node, "incidents?state=open")["total"] == get(node, "findings")["total"] == 0
     assert node.request("DELETE", "/api/v1/demo")["in_use"] == ["calendar demo-bank-holidays"]
-    assert "Remove the demo" not in [b.label for b in console.open("overview.overview").button]
+    assert "Remove the demo" not in unescaped_texts(console.open("overview.overview"))

@@ -34,7 +34,7 @@ def test_search_finds_the_error_line_that_is_shown(node: PageNode) -> None:
     node.finished_run(job, AttemptOutcome.SUCCESS, response="no space left, but never mind")
     found = runs(node, executions_q="No space left")
     assert found.ids == [failed]
-    assert found.texts("Reason")[0][-1] == "No space left on device"
+    assert found.texts("Reason")[0][1] == "No space left on device"
 
 
 def test_all_runs_are_sorted_by_duration_across_pages(node: PageNode) -> None:

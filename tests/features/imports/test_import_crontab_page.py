@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
+from app.console.former_pages import FORMER_PAGES
 from tests.kit.page_node import (
     URL,
     PageNode,
@@ -123,7 +124,7 @@ def test_an_edited_file_updates_its_job(node: PageNode) -> None:
 def test_old_urls_redirect(
     node: PageNode, page: str, params: dict[str, str], expected: dict[str, str]
 ) -> None:
-    node.pages.open(f"imports.{page}", **params)
+    node.pages.open(page if page in FORMER_PAGES else f"imports.{page}", **params)
     assert node.pages.went[-1] == ("import_wizard", expected)
 
 

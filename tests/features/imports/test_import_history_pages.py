@@ -61,7 +61,7 @@ def test_every_field_of_the_import_can_be_chosen() -> None:
 def test_the_page_shows_instructions_before_an_upload(page: AppTest) -> None:
     assert not page.exception
     assert "one row per run" in page_text(page)
-    assert not page.button
+    assert [button.label for button in page.button] == ["Jobs"]
 
 
 def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: Pages) -> None:
@@ -102,7 +102,7 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
 def test_columns_can_be_mapped_manually(page: AppTest, module_pages: Pages) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
     assert "no column" in page_text(at)
-    assert not at.button
+    assert [button.label for button in at.button] == ["Jobs"]
     for label, field in (("who", "job_name"), ("when", "completed_at"), ("how", "status")):
         box = next(selectbox for selectbox in at.selectbox if selectbox.label == label)
         at = box.select(field).run(timeout=30)

@@ -34,7 +34,7 @@ def test_a_restored_job_keeps_its_id_runs_and_versions(node: PageNode) -> None:
     assert [row["version"] for row in jobs.list_versions(job["id"])["versions"]] == [3, 2, 1]
     assert [row["id"] for row in node.client.executions.list(job_id="kept/kept")] == [run]
     assert deleted_names(node, "kept") == []
-    assert jobs.restore(job["id"], idempotency_key="restore-kept")["version"] == 3
+    assert jobs.restore("kept/kept", idempotency_key="restore-kept")["version"] == 3
     with pytest.raises(ApiError, match="nothing to restore"):
         jobs.restore(job["id"])
 

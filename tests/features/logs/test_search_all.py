@@ -63,7 +63,9 @@ def test_the_runs_page_says_when_it_stopped_early_and_continues(
 def test_a_line_that_only_the_full_log_has_is_found(tmp_path: Path) -> None:
     command = {"run": "seq 50000; echo warning: stale cache; seq 50000"}
     document = {"name": "loud", "schedule": "@manually", "enabled": True}
-    with cluster(tmp_path, 1) as nodes:
+    config = tmp_path / "chronos.json"
+    config.write_text(json.dumps({"dispatcher": {"commands": {"modes": ["host"]}}}))
+    with cluster(tmp_path, 1, config=config) as nodes:
         (node,) = nodes.nodes
         dispatch = {"type": "command", "command": command}
         node.request("POST", "/api/v1/jobs", json=document | {"dispatch": dispatch})
