@@ -12,10 +12,13 @@ from analytics.charts.aggregation import CATEGORIES_MAX, SERIES_MAX, Aggregator,
 from analytics.charts.period import Period
 from analytics.charts.view_sql import grouping_of, job_conditions, measure_of, points_sql
 from analytics.reports.document import Annotation, Chart
+from engine.core.clock import SECOND_US
 from engine.core.english import counted
-from engine.model.run_view import KINDS_OF_SINGLE_RUNS, Measure, RunView, measure_named
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.run_view import INTERVALS_S, KINDS_OF_SINGLE_RUNS, Measure, RunView, measure_named
 
 ANNOTATIONS_MAX: Final = 60
+CHOSEN_INTERVALS_MAX: Final = 2_200
 _ANNOTATIONS: Final = """
 FROM (
   SELECT 'anomaly', id, job_name || ': ' || evidence,
@@ -64,11 +67,15 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     measure = measure_of(view.measure)
     measure = measure._replace(statistic=view.statistic or measure.statistic)
     groups_max = CATEGORIES_MAX if view.kind in ("bars", "heatmap") else SERIES_MAX
+    groups_max = view.top or groups_max
     points = Aggregator(run, points_sql(view, period), measure, grouping_of(view), groups_max)
     start, end = period.position(period.since_us), period.position(period.until_us)
     match view.kind:
         case "series":
-            chart = points.series(start, end, mixes_jobs=len(view.jobs) != 1)
+            step_s = chosen_step(view, period)
+            chart = points.series(
+                start, end, mixes_jobs=len(view.jobs) != 1, step_s=step_s, scale=view.scale
+            )
             annotations = [*_annotations(run, view, period)]
             if len(annotations) > ANNOTATIONS_MAX:
                 note = f"{chart.note} Only the latest {ANNOTATIONS_MAX} events are marked."
@@ -89,6 +96,20 @@ def view_chart(run: RunSql, view: RunView, period: Period) -> ViewChart:
     if view.previous and chart.labels:
         chart = replace(chart, note=f"{points.comparison()} {chart.note}".strip())
     return ViewChart(replace(chart, title=_title(view, measure, chart)), points.sql, points.count)
+
+
+def chosen_step(view: RunView, period: Period) -> int:
+    """Return the seconds in a view's interval, or 0 if it has none.
+
+    Raises:
+        InvalidDocument: the period has too many of them.
+    """
+    step_s = INTERVALS_S.get(view.interval, 0)
+    if step_s and period.until_us - period.since_us > CHOSEN_INTERVALS_MAX * step_s * SECOND_US:
+        reason = f"the period has more than {counted(CHOSEN_INTERVALS_MAX, view.interval)}"
+        hint = "choose a longer interval or a shorter period"
+        raise InvalidDocument([Problem("interval", reason, hint)])
+    return step_s
 
 
 def _title(view: RunView, measure: Measure, chart: Chart) -> str:

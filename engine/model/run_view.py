@@ -13,6 +13,8 @@ METRIC: Final = "metric:"
 TAG: Final = "tag:"
 OUTPUT: Final = "output:"
 INPUT: Final = "input:"
+TOP_MAX: Final = 100
+INTERVALS_S: Final = {"minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
 
 
 class Measure(NamedTuple):
@@ -105,10 +107,16 @@ class RunView(Checked):
     """The measure on the x axis of a scatter plot."""
     previous: bool = False
     """Whether to overlay the previous period."""
+    interval: Literal["", "minute", "hour", "day", "week"] = ""
+    """The time that each value of a series summarizes. By default, it follows from the period."""
+    top: Annotated[int, Field(ge=0, le=TOP_MAX)] = 0
+    """How many groups are shown, from the highest. The default is as many as are readable."""
+    scale: Literal["", "linear", "log"] = ""
+    """The value axis of a series of durations. By default, a wide range is logarithmic."""
 
     @model_validator(mode="after")
     def _check_options(self) -> Self:
-        for option in ("statistic", "by", "against", "previous"):
+        for option in ("statistic", "by", "against", "previous", "interval", "top", "scale"):
             if getattr(self, option) and option not in options_of(self.kind, self.measure):
                 raise ValueError(
                     f"{option} does not apply to a {self.kind} chart of {self.measure}"
@@ -124,12 +132,12 @@ class RunView(Checked):
 DEFAULT_GROUPINGS: Final = {"bars": "job", "heatmap": "weekday", "calendar": "weekday"}
 KINDS_OF_SINGLE_RUNS: Final = ("distribution", "scatter")
 _OPTIONS: Final = {
-    "series": {"statistic", "by", "previous"},
-    "bars": {"statistic", "by", "previous"},
-    "distribution": {"by", "previous"},
-    "heatmap": {"statistic", "by"},
+    "series": {"statistic", "by", "previous", "interval", "top", "scale"},
+    "bars": {"statistic", "by", "previous", "top"},
+    "distribution": {"by", "previous", "top"},
+    "heatmap": {"statistic", "by", "top"},
     "calendar": {"statistic"},
-    "scatter": {"by", "against"},
+    "scatter": {"by", "against", "top"},
 }
 
 
@@ -140,7 +148,9 @@ def is_tally(measure: str) -> bool:
 
 def options_of(kind: str, measure: str) -> set[str]:
     """Return the optional fields of a view that apply to a type of chart."""
-    return _OPTIONS[kind] - ({"statistic"} if is_tally(measure) else set())
+    options = _OPTIONS[kind] - ({"statistic"} if is_tally(measure) else set())
+    is_duration = measure in MEASURES and MEASURES[measure].unit == "ms"
+    return options if is_duration else options - {"scale"}
 
 
 def measure_named(metric: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Final, NamedTuple
 
 from app.console.panel.elements import Element, element
@@ -39,6 +40,7 @@ class SmallChart:
         height: the height of the plot in pixels.
         usual: the lowest and highest usual value, for a grey band.
         changed_at: the position from which the line has its tone. Without it, all of the line does.
+        ended_at: the last position with that tone, unless it lasts.
         marks: events, which are named above the plot.
     """
 
@@ -48,6 +50,7 @@ class SmallChart:
     tone: Tone = ""
     usual: tuple[float, float] | None = None
     changed_at: float | None = None
+    ended_at: float | None = None
     x_labels: Sequence[Label] = ()
     y_labels: Sequence[Label] = ()
     marks: Sequence[Label] = ()
@@ -103,16 +106,25 @@ def _background(chart: SmallChart, across: _Axis, down: _Axis) -> list[Element]:
 
 
 def _lines(chart: SmallChart, across: _Axis, down: _Axis) -> list[Element]:
-    """Return the line before the change, the line from it on, and a dot for the latest value."""
+    """Return the line before, during and after the change, and a dot for the latest value."""
     corners = [f"{across.percent(point.x)} {down.percent(point.y)}" for point in chart.points]
-    since = chart.points[0].x if chart.changed_at is None else chart.changed_at
-    earlier = sum(point.x < since for point in chart.points)
+    since = -inf if chart.changed_at is None else chart.changed_at
+    until = inf if chart.ended_at is None else chart.ended_at
+    start = max(0, sum(point.x < since for point in chart.points) - 1)
+    end = max(1, sum(point.x <= until for point in chart.points))
     tone = chart.tone or "calm"
-    return [
-        element("path.series.calm", d="M" + "L".join(corners[: max(1, earlier)])),
-        element(f"path.series.{tone}", d="M" + "L".join(corners[max(0, earlier - 1) :])),
-        element(f"path.series.latest.{tone}", d=f"M{corners[-1]}h0"),
+    pieces = (
+        ("calm", corners[: start + 1]),
+        (tone, corners[start:end]),
+        ("calm", corners[end - 1 :]),
+    )
+    lines = [
+        element(f"path.series.{look}", d="M" + "L".join(piece))
+        for look, piece in pieces
+        if piece[1:]
     ]
+    latest = tone if end == len(corners) else "calm"
+    return [*lines, element(f"path.series.latest.{latest}", d=f"M{corners[-1]}h0")]
 
 
 def _tooltips(chart: SmallChart, across: _Axis) -> list[Element]:

@@ -13,6 +13,7 @@ from starlette.requests import Request
 
 from analytics.charts.aggregation import Rows, RunSql
 from analytics.charts.period import Period
+from analytics.charts.trends import anomaly_trends, job_trends
 from analytics.charts.view_chart import view_chart
 from analytics.charts.view_sql import job_conditions, recorded_since
 from app.api.body import read_model
@@ -22,11 +23,14 @@ from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.explore.schemas import (
+    AnomalyTrendsRequest,
     ChartRequest,
+    JobTrends,
     ReportedMetrics,
     RunChart,
     SelectedRuns,
     SelectionRequest,
+    Trends,
 )
 from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
@@ -63,6 +67,33 @@ async def draw_chart(request: Request) -> Reply[RunChart]:
             "notice": window_notice(services_of(request).history, first_us),
         }
     )
+
+
+@router.post("/trends", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))
+async def list_job_trends(request: Request) -> Reply[JobTrends]:
+    """Summarize a view's measure over time for each of its `top` jobs, ranked by change."""
+    run, view, period = await _prepare(request, await read_model(request, ChartRequest))
+    found = await run_in_own_thread(partial(job_trends, run, view, period))
+    return answer(
+        {
+            "trends": msgspec.to_builtins(found.trends),
+            "jobs": found.jobs,
+            "changed": found.changed,
+            "notice": window_notice(services_of(request).history, period.since_us),
+        }
+    )
+
+
+@router.post(
+    "/anomalies", responses=errors(400, 503), openapi_extra=json_body(AnomalyTrendsRequest)
+)
+async def list_anomaly_trends(request: Request) -> Reply[Trends]:
+    """Summarize the measure of each anomaly over time. One without a measure is left out."""
+    services, body = services_of(request), await read_model(request, AnomalyTrendsRequest)
+    zone, run = find_zone(body.zone).name, partial(_run, services, None)
+    await wait_for_export(request)
+    find = partial(anomaly_trends, run, body.ids, services.clock.now_us() + 1, zone)
+    return answer({"trends": msgspec.to_builtins(await run_in_own_thread(find))})
 
 
 @router.post("/metrics", responses=errors(400, 404, 503), openapi_extra=json_body(ChartRequest))

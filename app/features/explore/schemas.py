@@ -47,6 +47,54 @@ class SelectionRequest(ChartRequest):
     selection: RunSelection
 
 
+class AnomalyTrendsRequest(ApiModel):
+    """Anomalies by their IDs, and the time zone of their charts."""
+
+    ids: Annotated[list[Text], Field(max_length=100)]
+    zone: str = "UTC"
+
+
+class Trend(ResponseModel):
+    """A job's measure over time. Times are local, and each is the start of an interval."""
+
+    job_id: str
+    job: str
+    measure: str
+    title: str
+    unit: str
+    times: list[str]
+    values: list[float]
+    value: float
+    """The median of the values, or of the anomaly's latest ones."""
+    anomaly_id: str
+    """Empty if the measure has no anomaly."""
+    since: str | None
+    """The interval in which the anomaly began."""
+    until: str | None
+    """The interval in which it ended, if it is over."""
+    before: float | None
+    """The median of the values before it."""
+    usual: list[float] | None
+    """The range that holds 90% of those values."""
+
+
+class Trends(ResponseModel):
+    """The values of small charts."""
+
+    trends: list[Trend]
+
+
+class JobTrends(Trends):
+    """The first of a view's jobs: those with an anomaly in the measure, and then the highest."""
+
+    jobs: int
+    """The number of jobs that have the measure, including those that are not listed."""
+    changed: int
+    """The number of those that have an anomaly in it."""
+    notice: str
+    """A warning if runs that the charts should cover are only in cold storage."""
+
+
 class RunChart(ResponseModel):
     """The aggregated points of a view."""
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.kit.charts import use_chart
 from tests.kit.page_node import PageNode, assert_rendered, unescaped_texts
+from tests.kit.panels import panel_links, panel_texts
 from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
@@ -32,7 +33,7 @@ def node(tmp_path_factory):
 
 
 def explore(node, **params):
-    return node.pages.open("explore.explore", **NOVEMBER | params)
+    return node.pages.open("explore.explore", **NOVEMBER | {"view_kind": "series"} | params)
 
 
 def select(app, **selection):
@@ -56,9 +57,10 @@ def test_dragging_changes_the_period_in_the_charts_zone(node):
 
 def test_a_link_has_the_view_and_the_selection(node):
     app = explore(node, view_kind="distribution")
-    app.multiselect[0].select("default/load").run()
+    app.session_state["explore_job_menu"] = True
+    app.run().multiselect[0].select("default/load").run()
     shared = explore(node, **in_url(select(app, box={"x": [3, 99], "y": [0, 1]})))
-    assert shared.multiselect[0].value == ["default/load"]
+    assert in_url(shared)["view_jobs"] == "default/load"
     assert len(table_of(shared, "selected_runs").ids) == 5
     assert "weekday is Sunday" in shared.get("progress")[0].proto.text
 
@@ -80,6 +82,8 @@ def test_a_dot_opens_its_run(node):
     [
         ({"view_jobs": "laod"}, "did you mean default/load"),
         ({"view_measure": "speed"}, "must be one of duration"),
+        ({"view_interval": "minute"}, "choose a longer interval"),
+        ({"view_top": "many"}, "top"),
         ({"view_kind": "pie"}, "distribution"),
         ({"selected": '{"time": ["now", "then"]}'}, "local times"),
     ],
@@ -95,3 +99,17 @@ def test_a_link_to_the_former_heatmap_opens_its_view(node):
     app = node.pages.open("explore.explore", **node.pages.went[-1][1])
     assert "Duration (p95) by day" in unescaped_texts(app)
     assert "30 runs · times in Asia/Tokyo" in unescaped_texts(app)
+
+
+def test_the_first_view_has_a_small_chart_that_opens_the_full_one(node):
+    app = node.pages.open("explore.explore", **NOVEMBER)
+    assert [tile[:12] for tile in panel_texts(app, "tile")] == ["load 1.0 min"]
+    ((_, page, params),) = panel_links(app)
+    assert page == "explore"
+    assert "Duration of each run" in unescaped_texts(node.pages.open("explore.explore", **params))
+    app.selectbox("explore_measure").set_value("runs").run()
+    assert panel_texts(app, "answer") == ["Runs of load."]
+
+
+def test_an_interval_summarizes_the_runs(node):
+    assert "Duration (median) per week" in unescaped_texts(explore(node, view_interval="week"))
