@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 import streamlit as st
 
+from analytics.charts.colors import ANNOTATION_COLOR, GREY
 from analytics.charts.model_charts import detector_chart
 from analytics.charts.plot import DOTS, plot
+from analytics.reports.document import Annotation
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import clicked_point
-from app.console.widgets.format import plain
+from app.console.widgets.format import display_now, plain
 from app.console.widgets.time_range import TimeRange
-from app.console.widgets.view_chart import ChartSpec, view_chart
-from engine.core.clock import SystemClock, to_datetime
+from app.console.widgets.view_chart import ChartSpec, show_chart, view_chart
 from engine.model.run_view import RunView, measure_named
 from pages.anomalies.anomaly_view import anomaly_view, failures_by_hour
 
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
 DETECTOR = "detector"
 """The URL parameter that names the detector."""
+RUNS_SAMPLED = 15
+"""The number of runs that show how often a job runs."""
 _SINGLE_JOB_DETECTORS = {"shared_failure": "failure_spike", "shared_gap": "cadence"}
 
 
@@ -43,31 +46,64 @@ def scored_runs(
         return None
 
 
-def anomaly_chart(
-    console: Console, anomaly: types.Finding, data: types.Anomalies | None
-) -> TimeRange:
-    """Show an anomaly, the time around it and what was expected, and return that period."""
-    if data and data["enough"] and data["detector"] != "failing_hour":
-        st.markdown(_badge(data))
-    times = [run["scheduled_time"] for run in data["runs"]] if data else []
-    now = to_datetime(SystemClock().now_us())
-    ended_at = None
-    with suppress(ApiError):  # retention may have deleted the run
+def anomaly_chart(console: Console, anomaly: types.Finding, trend: types.Trend | None) -> ChartSpec:
+    """Show an anomaly, the time around it and what was expected, and return that view."""
+    times, ended_at = [], None
+    with suppress(ApiError):  # retention may have deleted the runs
+        runs = console.client.executions.list(job_id=anomaly["job_id"], limit=RUNS_SAMPLED).first()
+        times = sorted(run["scheduled_time"] for run in runs["executions"])
         ended_at = console.client.executions.read(anomaly["execution_id"]).get("completed_at")
-    spec, mark = anomaly_view(anomaly, times, now, console.zone_of(anomaly), ended_at)
+    spec, mark = anomaly_view(anomaly, times, display_now(), console.zone_of(anomaly), ended_at)
     try:
-        view_chart(console, spec, key=f"anomaly_{anomaly['id']}", height=320, anomaly=mark)
+        drawn: types.RunChart = spec.request(console, "chart")
     except ApiError as error:  # the user can still respond to the anomaly
         show_error(error)
-    return spec.period
+        return spec
+    if spec.view.kind == "series":
+        _mark_only(drawn["chart"], mark)
+    if trend and trend["usual"] and drawn["chart"].get("joins_runs") and not spec.view.by:
+        _color_the_line(drawn["chart"], mark, *trend["usual"])
+    with st.container(gap="xsmall"):
+        gesture = show_chart(console, spec, drawn, key=f"anomaly_{anomaly['id']}", height=320)
+    if gesture:
+        console.go("explore", **gesture.spec.params(console, gesture.selection))
+    return spec
 
 
-def detection_method(
-    console: Console, data: types.Anomalies, *, expanded: bool, until: str | None = None
-) -> None:
+def _mark_only(chart: dict[str, Any], anomaly: Annotation) -> None:
+    """Make an anomaly the only one that a chart marks. Its incidents and edits stay."""
+    events = [mark for mark in chart.get("annotations", ()) if mark["kind"] != "anomaly"]
+    if chart.pop("marks_only", False):  # only this anomaly concerns all of the jobs
+        events = [mark | {"end": mark["start"]} for mark in events]
+    chart["annotations"] = [msgspec.to_builtins(anomaly), *events]
+
+
+def _color_the_line(chart: dict[str, Any], anomaly: Annotation, low: float, high: float) -> None:
+    """Show an anomaly in a line through single runs by its color, before the usual range."""
+    labels, (values,) = chart["labels"], chart["series"].values()
+    first, last = (sum(label < at for label in labels) for at in (anomaly.start, anomaly.end))
+    chart["series"] = {
+        "usual": [None if first <= index <= last else value for index, value in enumerate(values)],
+        "unusual": [
+            value if first - 1 <= index <= last + 1 else None for index, value in enumerate(values)
+        ],
+    }
+    chart["colors"] = [GREY, ANNOTATION_COLOR["anomaly"]]
+    chart["bands"] = [
+        {
+            "name": "usual range",
+            "color": GREY,
+            "low": [low] * len(labels),
+            "high": [high] * len(labels),
+        }
+    ]
+    del chart["annotations"][0]
+
+
+def detection_method(console: Console, data: types.Anomalies, until: str | None = None) -> None:
     """Show the detector selector, whose value is stored in the URL, and the detector's chart.
 
-    The chart ends at `until`, because the latest runs may not reach back to an anomaly.
+    The runs in `data` end at `until`, or else are the latest ones.
     """
     detectors = {detector["name"]: detector for detector in data["detectors"]}
     titles = {name: detector["title"] for name, detector in detectors.items()}
@@ -75,30 +111,21 @@ def detection_method(
         titles["lasting_change"] = "Slowdown or speedup"
     key = f"detector_{data['job_id']}"
     st.session_state[key] = data["detector"]
-    box = st.expander("Detection method", expanded, key=f"detectors_{expanded}", on_change="rerun")
-    with box:
-        st.selectbox(
-            "Detector",
-            list(titles),
-            format_func=lambda name: titles[name],
-            key=key,
-            on_change=lambda: st.query_params.update({DETECTOR: st.session_state[key]}),
-            width=320,
-        )
-        st.markdown(plain(detectors[data["detector"]]["explanation"]))
-        if until and box.open:
-            metric = data.get("metric", "")
-            data = scored_runs(console, data["job_id"], data["detector"], metric, until) or data
-        if not data["enough"]:
-            count = len(data["runs"])
-            reason = (
-                f"it needs {data['least']} runs, there are {count}"
-                if count < data["least"]
-                else f"{count} runs do not yet give an expected range"
-            )
-            st.caption(f"Not enough data: {reason}.")
-        elif box.open:
-            _scores(console, data, titles[data["detector"]], until or "")
+    st.selectbox(
+        "Detector",
+        list(titles),
+        format_func=lambda name: titles[name],
+        key=key,
+        on_change=lambda: st.query_params.update({DETECTOR: st.session_state[key]}),
+        width=320,
+    )
+    st.markdown(plain(detectors[data["detector"]]["explanation"]))
+    if data["enough"]:
+        _scores(console, data, titles[data["detector"]], until or "")
+    elif (count := len(data["runs"])) < data["least"]:
+        st.caption(f"Not enough data: it needs {data['least']} runs, there are {count}.")
+    else:
+        st.caption(f"Not enough data: {count} runs do not yet give an expected range.")
 
 
 def _scores(console: Console, data: types.Anomalies, title: str, until: str) -> None:

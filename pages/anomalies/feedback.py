@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal
 
-import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
+from app.console.table import Column, table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import percent
-from app.console.widgets.layout import section
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -20,8 +20,7 @@ CHOSEN: Final = "anomalies_finding"
 """The URL parameter that names the anomaly shown beside the list."""
 LEVEL_DETECTORS: Final = ("lasting_change", "level_shift")
 LABELS: Final = {"false_positive": "not an anomaly", "expected": "expected"}
-REPEATS: Final[dict[Repeats | None, str]] = {
-    None: "this time only",
+REPEATS: Final[dict[Repeats, str]] = {
     "daily": "every day at this time",
     "weekly": "every week at this time",
     "monthly": "every month at this time",
@@ -35,34 +34,39 @@ def state_label(finding: types.Finding) -> str:
     return finding["state"]
 
 
-def buttons(console: Console, finding: types.Finding, note: str) -> None:
-    """Show the buttons that mark an anomaly as a false positive or as expected."""
+def expected_button(console: Console, finding: types.Finding, note: str) -> None:
+    """Show the button that marks an anomaly as expected."""
+    effect = (
+        "Accept this as the job's normal behavior." if _is_lasting(finding) else "This time only."
+    )
+    key = subject_key(f"expected_{finding['id']}", finding["state"])
+    if st.button("This is expected", help=effect, key=key):
+        _send(console, finding["id"], {"feedback": "expected", "note": note})
+
+
+def other_buttons(console: Console, finding: types.Finding, note: str) -> None:
+    """Show the buttons that mark an anomaly as a false positive, or as expected regularly."""
     identity = finding["id"]
     if st.button(
         "Not an anomaly",
-        icon=":material/thumb_down:",
         help="Stop reporting anomalies of this job and type that are no more extreme.",
         key=subject_key(f"false_positive_{identity}", finding["state"]),
         type="tertiary",
     ):
         _send(console, identity, {"feedback": "false_positive", "note": note})
-    icon = ":material/event_available:"
-    is_ongoing = finding["detector"] in LEVEL_DETECTORS and finding["state"] != "resolved"
-    if is_ongoing or finding["detector"] == "failing_hour":
-        effect = "Accept this as the job's normal behavior."
-        if st.button(
-            "Expected",
-            icon=icon,
-            help=effect,
-            type="tertiary",
-            key=subject_key(f"expected_{identity}", finding["state"]),
-        ):
-            _send(console, identity, {"feedback": "expected", "note": note})
+    if finding["state"] != "open":  # otherwise this button is on the page
+        expected_button(console, finding, note)
+    if _is_lasting(finding):
         return
     for repeats, label in REPEATS.items():
         key = subject_key(f"expected_{repeats}_{identity}", finding["state"])
-        if st.button(f"Expected {label}", icon=icon, type="tertiary", key=key):
+        if st.button(f"Expected {label}", type="tertiary", key=key):
             _send(console, identity, {"feedback": "expected", "repeats": repeats, "note": note})
+
+
+def _is_lasting(finding: types.Finding) -> bool:
+    is_ongoing = finding["detector"] in LEVEL_DETECTORS and finding["state"] != "resolved"
+    return is_ongoing or finding["detector"] == "failing_hour"
 
 
 def _send(console: Console, identity: str, feedback: types.AnomalyFeedback) -> None:
@@ -77,31 +81,27 @@ def _send(console: Console, identity: str, feedback: types.AnomalyFeedback) -> N
 
 
 def precision(console: Console) -> None:
-    """Show how many recent anomalies were false positives, once any has feedback."""
+    """Show how many recent anomalies were false positives."""
     result = console.client.findings.anomaly_precision(namespace=console.namespace or None)
     total = result["total"]
     if not total["false_positives"] and not total["expected"]:
+        st.caption("No anomaly has feedback yet. Mark one as expected or as not an anomaly.")
         return
-    with section("Precision", "last 30 days", key="precision"):
-        st.caption(
-            f"{percent(total['precision'])}: {total['false_positives']:,} of {total['reported']:,} "
-            "marked as not an anomaly. Those that nobody has reviewed count as correct."
-        )
-        by_job, by_detector = st.columns(2)
-        with by_job:
-            _table("job", result["jobs"])
-        with by_detector:
-            _table("detector", result["detectors"])
-
-
-def _table(subject: str, summaries: list[types.FeedbackSummary]) -> None:
-    table = pd.DataFrame(
-        {
-            subject: [row["name"] for row in summaries],
-            "reported": [row["reported"] for row in summaries],
-            "false": [row["false_positives"] for row in summaries],
-            "expected": [row["expected"] for row in summaries],
-            "precision": [percent(row["precision"]) for row in summaries],
-        }
+    st.caption(
+        f"{percent(total['precision'])}: {total['false_positives']:,} of {total['reported']:,} "
+        "marked as not an anomaly. Those without feedback count as correct."
     )
-    st.dataframe(table, hide_index=True, key=f"precision_{subject}", alt=f"Precision by {subject}")
+    _table(console, "job", result["jobs"])
+    _table(console, "detector", result["detectors"])
+
+
+def _table(console: Console, subject: str, summaries: list[types.FeedbackSummary]) -> None:
+    columns: list[Column[types.FeedbackSummary]] = [
+        Column(subject.capitalize(), itemgetter("name")),
+        Column("Reported", itemgetter("reported"), style="number"),
+        Column("Not an anomaly", itemgetter("false_positives"), style="number"),
+        Column("Expected", itemgetter("expected"), style="number"),
+        Column("Precision", lambda row: percent(row["precision"]), style="number"),
+    ]
+    identify = itemgetter("name", "name")
+    table(console, summaries, columns, key=f"precision_{subject}", noun=subject, identify=identify)

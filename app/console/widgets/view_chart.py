@@ -19,7 +19,7 @@ from analytics.charts.selecting import (
     dot_selection,
     outline,
 )
-from analytics.reports.document import Annotation, Chart
+from analytics.reports.document import Chart
 from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.chart import plotly_figure
 from app.console.session import Console
@@ -98,20 +98,9 @@ def view_chart(
     *,
     key: str,
     height: int = 260,
-    anomaly: Annotation | None = None,
 ) -> None:
-    """Show a view outside Explore. Dragging over it or clicking it continues there.
-
-    With `anomaly`, a time axis marks that anomaly instead of those in the history.
-    """
+    """Show a view outside Explore. Dragging over it or clicking it continues there."""
     drawn: types.RunChart = spec.request(console, "chart")
-    if anomaly and spec.view.kind == "series":
-        events = [
-            mark for mark in drawn["chart"].get("annotations", ()) if mark["kind"] != "anomaly"
-        ]
-        drawn["chart"]["annotations"] = [msgspec.to_builtins(anomaly), *events]
-        if drawn["chart"].pop("marks_only", False):  # only this anomaly concerns all of the jobs
-            drawn["chart"]["annotations"][1:] = [mark | {"end": mark["start"]} for mark in events]
     if gesture := show_chart(console, spec, drawn, key=key, height=height):
         console.go("explore", **gesture.spec.params(console, gesture.selection))
     with links_row():
