@@ -56,20 +56,36 @@ def day_grid(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
     """Show the grid, and open what the user chooses in it."""
     job_id = shown.job["id"]
     work = console.client.work.read_grid(q=job_id, days=DAYS)
-    clicked = _grid(
-        data=grid_data(shown, recent, work),
-        key=f"days_{job_id}",
-        on_go_change=lambda: None,
-        on_poll_change=lambda: None,
-    )
-    if clicked.go:
-        console.go(clicked.go["page"], **clicked.go["params"])
+    _draw(console, grid_data(shown, recent, work), f"days_{job_id}")
     if not shown.workflow:
         return
     if recent.total > len(recent.steps) and recent.date_of(recent.runs[-1]) >= work["days"][0]:
         st.caption(f"Steps are shown for the latest {len(recent.steps):,} runs.")
     if len(shown.workflow["nodes"]) > STEPS_SHOWN:
         st.caption(f"Only {STEPS_SHOWN} steps are shown, including those that failed.")
+
+
+def jobs_grid(console: Console, work: types.WorkGrid, *, key: str) -> None:
+    """Show a row for each of several jobs, with dependents below their upstream."""
+    rows = [
+        {
+            "name": ("\u2003" * (row["depth"] - 1) + "└ " if row["depth"] else "")
+            + row["job"].partition("/")[2],
+            "link": {"page": "job", "params": {"id": row["job_id"]}},
+            "cells": [
+                _work_cell(row["job_id"], row["timezone"], day, work["cells"][index])
+                for day, index in zip(work["days"], row["cells"], strict=True)
+            ],
+        }
+        for row in work["jobs"]
+    ]
+    _draw(console, {"days": work["days"], "rows": rows, "poll_ms": 0}, key)
+
+
+def _draw(console: Console, data: Mapping[str, Any], key: str) -> None:
+    clicked = _grid(data=data, key=key, on_go_change=lambda: None, on_poll_change=lambda: None)
+    if clicked.go:
+        console.go(clicked.go["page"], **clicked.go["params"])
 
 
 def grid_data(shown: ShownJob, recent: RecentRuns, work: types.WorkGrid) -> dict[str, Any]:
@@ -115,19 +131,27 @@ def _day_cell(
     recent: RecentRuns,
 ) -> Cell | None:
     """Return a cell that links to the day's only run, or else to the list of its runs."""
+    cell = _work_cell(job["id"], job["timezone"], day, work)
+    if cell and work["state"] == "repaired" and not recent.has_lost_run(day):  # it was backfilled
+        cell["state"] = "succeeded"
+    if cell and runs and sum(work["counts"].values()) == 1:
+        return cell | {"page": "execution", "params": {"id": runs[0]["id"]}}
+    return cell
+
+
+def _work_cell(job_id: str, zone: str, day: str, work: types.WorkCell) -> Cell | None:
+    """Return a cell that links to the list of a day's runs."""
     if work["state"] is None:
         return None
     counts = (f"{count:,} {_LABELS.get(state, state)}" for state, count in work["counts"].items())
     first = date.fromisoformat(day)
-    is_backfilled = work["state"] == "repaired" and not recent.has_lost_run(day)
-    cell = {
-        "state": "succeeded" if is_backfilled else work["state"],
+    period = TimeRange.of_days(first, first, zone)
+    return {
+        "state": work["state"],
         "label": f"{short_day(first)}: {', '.join(counts)}",
+        "page": "job",
+        "params": {"id": job_id, "job_tab": "Runs", **period.params},
     }
-    if runs and sum(work["counts"].values()) == 1:
-        return cell | {"page": "execution", "params": {"id": runs[0]["id"]}}
-    period = TimeRange.of_days(first, first, job["timezone"])
-    return cell | {"page": "job", "params": {"id": job["id"], "job_tab": "Runs", **period.params}}
 
 
 def _step_cell(

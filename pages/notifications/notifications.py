@@ -1,4 +1,4 @@
-"""Console page for incidents. Until there is a channel, it also shows the form for one."""
+"""Console page for one incident, beside the list of all. Overview lists the unresolved ones."""
 
 from __future__ import annotations
 
@@ -26,8 +26,7 @@ from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state, header, list_and_details, section
 from app.console.widgets.live import showing_errors
-from app.console.widgets.resource_form import OPEN_PARAM, ResourceForm
-from pages.notifications.channel_form import channel_form
+from app.console.widgets.resource_form import OPEN_PARAM
 from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
 from pages.work.columns import work_table
 from pages.work.work_list import OUTCOME
@@ -37,26 +36,20 @@ if TYPE_CHECKING:
 
 
 PAGE = Page(
-    "Incidents",
-    ":material/notifications:",
-    -20,
-    "Settings",
-    needs="execution:read",
-    keywords="alerts notifications acknowledge snooze resolve who was notified",
+    "Incidents", ":material/notifications:", 1, "Overview", hidden=True, needs="execution:read"
 )
 CHOSEN: Final = "incident"
 TABLE: Final = "incidents"
 SHOWN: Final = 1_000
 STATES: Final = {"All": None, "Unresolved": "open,acknowledged", "Resolved": "resolved"}
 PACE_S: Final = 5.0
-_FIRST_DRAFT: Final = "_first_channel_draft"
 _FORM_PAGES: Final = {"channel": "channels", "rule": "rules", "rota": "on_call"}
 
 
 def render(console: Console) -> None:
     if (kind := st.query_params.get(OPEN_PARAM, "")) in _FORM_PAGES:
-        console.go(_FORM_PAGES[kind], new=kind)
-    with header("Incidents", console.times):
+        console.go("alerts", tab=_FORM_PAGES[kind], new=kind)
+    with header("Incidents", console.times, parent=("Overview", partial(console.go, "overview"))):
         shown = st.segmented_control(
             "State",
             [*STATES],
@@ -69,43 +62,19 @@ def render(console: Console) -> None:
     namespace = console.namespace or None
     listed = console.client.incidents.list(state=STATES[shown], namespace=namespace, limit=SHOWN)
     listed["incidents"].sort(key=lambda incident: incident["state"] == "resolved")
-    form = _first_channel_form(console)
     if identity := st.query_params.pop("repair", None):  # from a message
         st.query_params[CHOSEN] = identity
         start_action(TABLE, "Repair", Item(identity, ""))
-    with st.container():  # always drawn, so that an incident does not displace the form below
-        chosen = chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), (namespace, shown))
-        if chosen:
-            rows, details = list_and_details()
-            with rows:
-                _incidents(console, listed, chosen)
-            with details, showing_errors():
-                _incident(console, console.client.incidents.read(chosen))
-        elif not form:
-            hint = "An incident appears here when a run fails, is missed or is overdue."
-            empty_state("No incidents", hint, key="incidents")
-    if form:
-        with st.container(width=760), section("Get notified when a job fails", key="first_channel"):
-            st.caption(
-                "Add your first notification channel. It is notified without any alert rule."
-            )
-            channel_form(form)
+    if chosen := chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), (namespace, shown)):
+        rows, details = list_and_details()
+        with rows:
+            _incidents(console, listed, chosen)
+        with details, showing_errors():
+            _incident(console, console.client.incidents.read(chosen))
+    else:
+        hint = "An incident appears here when a run fails, is missed or is overdue."
+        empty_state("No incidents", hint, key="incidents")
     redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
-
-
-def _first_channel_form(console: Console) -> ResourceForm | None:
-    """Return the form for the first channel, or None if it is not needed.
-
-    The form stays open after it has saved a channel whose test failed, so that it can be corrected.
-    """
-    if not (console.may("channel:create") and console.may("channel:read")):
-        return None
-    form = ResourceForm(console, "channel")
-    if not console.client.channels.list():
-        st.session_state[_FIRST_DRAFT] = form.draft.identity
-        return form
-    is_open = st.session_state.get(_FIRST_DRAFT) == form.draft.identity and form.draft.is_changed
-    return form if is_open else None
 
 
 def _first_id(incidents: list[types.Incident]) -> str:

@@ -1,114 +1,142 @@
-"""The overview's inbox: what is wrong or waiting now, with one row for each cause."""
+"""Finds what needs a user now, with one row for each cause."""
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
-from operator import attrgetter
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
 
-import streamlit as st
-
+from app.console.panel.parts import Tone
 from app.console.session import Console
-from app.console.table import Action, Cell, Column, Link, badge, button, lines, table, text, when
-from app.console.widgets.format import localize_timestamps
+from app.console.table import Link
+from app.console.widgets.format import display_now, localize_timestamps
 from engine.core.alarms import Alarm
-from engine.core.english import counted
-from pages.jobs.notices import KINDS, NOTICES_MAX, notice_link, read_notices
-from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
+from engine.core.english import abridged_list, counted
+from engine.model.workflows.workflow import workflow_id
+from pages.anomalies.wording import anomaly_title, usual_sentence
+from pages.jobs.notices import NOTICES_MAX, notice_link
+from pages.notifications.incident_actions import describe_change
 from pages.work.run_work import can_repair
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-ROWS_MAX: Final = 10
 NAMES_MAX: Final = 3
 REPAIR_PERIOD: Final = "30d"
 WORK_MAX: Final = 1_000
-_SECONDS: Final = len("2027-03-12T02:00:00")
-GROUPS: Final = {
-    "anomaly": ("jobs have anomalies", Link("anomalies", {})),
-    "recommendation": ("jobs have recommendations", Link("schedules", {})),
-}
-"""The kinds of notice that share one row, because they are not urgent."""
+URGENT_AGE: Final = timedelta(days=7)
+"""A harmful anomaly has a row for this long. After that, it is only on its own page."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Problem:
-    """One row of the inbox."""
+    """Something that needs a user.
+
+    Attributes:
+        cause: what a program reported. `details` are Chronos's own words.
+        action: the label of the button that follows `link`.
+        jobs: the IDs of the jobs that it concerns.
+    """
 
     id: str
-    state: Cell
+    tone: Tone
     title: str
     link: Link
-    details: Cell = ""
+    namespace: str = ""
+    cause: str = ""
+    details: str = ""
     since: str | None = None
+    action: str = "Open"
+    jobs: Sequence[str] = ()
     incident: types.Incident | None = None
 
 
-def needs_attention(console: Console, data: types.Overview, status: types.ClusterStatus) -> None:
-    """Show the unresolved incidents with their actions, and what else waits for a user."""
-    notices = read_notices(console)["notices"]
-    incidents = console.client.incidents.list(
+@dataclass(frozen=True, slots=True)
+class Situation:
+    """What the node reports about the jobs of the chosen namespace."""
+
+    overview: types.Overview
+    status: types.ClusterStatus
+    notices: Sequence[types.Notice]
+    incidents: Sequence[types.Incident]
+    anomalies: Sequence[types.Finding]
+    trends: Mapping[str, types.Trend]
+
+    @property
+    def jobs_with_incidents(self) -> set[str]:
+        """The IDs of the jobs that have an incident about failed or missed runs."""
+        losses = {row["id"] for row in self.incidents if row["kind"] in ("failed", "missed")}
+        return {notice["job_id"] for notice in self.notices if notice["id"] in losses}
+
+    @property
+    def failures(self) -> list[Mapping[str, Any]]:
+        """The latest failures of the jobs that have not succeeded since."""
+        rows: list[Mapping[str, Any]] = [
+            *self.overview.get("failing", []),
+            *self.overview["attention"],
+        ]
+        return [row for row in rows if row["status"] != "late"]
+
+    @property
+    def failing_jobs(self) -> set[str]:
+        """The IDs of the jobs whose failures have a row."""
+        return {row["job_id"] for row in self.failures} | self.jobs_with_incidents
+
+
+def read_incidents(console: Console) -> list[types.Incident]:
+    """Return the unresolved incidents of the chosen namespace."""
+    return console.client.incidents.list(
         state="open,acknowledged", namespace=console.namespace or None, limit=NOTICES_MAX
     )["incidents"]
-    rows = [_incident_row(console, incident) for incident in incidents]
-    rows += _unrecorded_failures(data, incidents, notices)
-    answered = {
-        row["id"] for row in incidents if row["state"] != "open" or row.get("snoozed_until")
-    }
+
+
+def find_problems(console: Console, situation: Situation) -> list[Problem]:
+    """Return the problems, the most urgent first. Those that a user has answered come last."""
+    losses = [_incident_row(console, incident, situation) for incident in situation.incidents]
+    losses += _unrecorded_failures(situation)
+    losses.sort(key=lambda row: row.since or "", reverse=True)
     problems = [
-        *_unrecorded_alarms(status, incidents),
-        *sorted(rows, key=lambda row: (row.id not in answered, row.since or ""), reverse=True),
-        *_work_to_repair(console, data, _failing_jobs(data, incidents, notices)),
-        *_notices(notices, incidents),
+        *_unrecorded_alarms(situation.status, situation.incidents),
+        *losses,
+        *_urgent_anomalies(situation),
+        *_approvals(situation.notices),
+        *_work_to_repair(console, situation),
     ]
-    actions: list[Action[Problem]] = incident_actions(console, attrgetter("incident"))
-    in_rows = [action for action in actions if action.label != "Resolve"]
-    columns: list[Column[Problem]] = [
-        Column("Needs attention", partial(_description, console), style="prose"),
-        Column("State", attrgetter("state")),
-        Column("Since", lambda row: when(row.since, console.zone), is_minor=True),
-        Column("Actions", lambda row: [button(act.label) for act in in_rows if act.applies(row)]),
-    ]
-    table(
-        console,
-        problems,
-        columns if incidents and actions else columns[:-1],
-        key="attention",
-        noun="item",
-        identify=attrgetter("id", "title"),
-        actions=actions if incidents else (),
-        empty="Nothing needs attention.",
-        page_size=ROWS_MAX,
-    )
-    if data.get("failing_total"):
-        console.link("Show outstanding work", "work", work_unfinished="true")
+    return sorted(problems, key=lambda row: row.tone == "muted")
 
 
-def _description(console: Console, row: Problem) -> Cell:
-    """Return a row's main cell. The edits before an incident never change, so they are cached."""
-    changes = st.session_state.setdefault("_prior_changes", {})
-    if row.incident and row.id not in changes:
-        changes[row.id] = console.client.incidents.read(row.id).get("changes")
-    cell = lines(text(localize_timestamps(row.title, console.zone), row.link), row.details)
-    latest = changes.get(row.id)
-    return lines(cell, f"Began after {describe_change(latest[0])}" if latest else "")
+def prior_change(console: Console, incident: types.Incident, cache: dict[str, str]) -> str:
+    """Describe the last edit before an incident. That never changes, so it is read once."""
+    if incident["id"] not in cache:
+        changes = console.client.incidents.read(incident["id"]).get("changes")
+        cache[incident["id"]] = f"began after {describe_change(changes[0])}" if changes else ""
+    return cache[incident["id"]]
 
 
-def _incident_row(console: Console, incident: types.Incident) -> Problem:
-    title, run = incident["title"], incident["execution_id"]
-    cause = localize_timestamps(incident["cause"], console.zone)
-    details = text(cause, Link("execution", {"id": run}) if run else None)
+def _incident_row(console: Console, incident: types.Incident, situation: Situation) -> Problem:
+    title = localize_timestamps(incident["title"], console.zone)
     if blocked := {*incident.get("blocked", ())} - {*incident.get("recovered", ())}:
-        title += f" · {counted(len(blocked), 'job')} blocked"
-    link, state = (
-        Link("notifications", {"incident": incident["id"]}),
-        incident_state(incident, console.zone),
+        title += f", and blocks {counted(len(blocked), 'job')}"
+    is_snoozed = bool(incident.get("snoozed_until"))
+    if is_snoozed:
+        state = "snoozed"
+    elif incident["state"] != "open":
+        state = f"{incident['state']} by {incident['by']}" if incident["by"] else incident["state"]
+    else:
+        state = "this has happened before" if incident.get("previous_at") else ""
+    return Problem(
+        id=incident["id"],
+        tone="muted" if is_snoozed or incident["state"] != "open" else "bad",
+        title=title,
+        link=Link("notifications", {"incident": incident["id"]}),
+        namespace=incident.get("namespace") or "",
+        cause=localize_timestamps(incident["cause"], console.zone),
+        details=state,
+        since=incident.get("first_at") or incident["opened_at"],
+        jobs=[notice["job_id"] for notice in situation.notices if notice["id"] == incident["id"]],
+        incident=incident,
     )
-    return Problem(incident["id"], state, title, link, details, incident["opened_at"], incident)
 
 
 def _unrecorded_alarms(
@@ -123,94 +151,98 @@ def _unrecorded_alarms(
     for message in dict.fromkeys(status["alarms"]):
         if not (alarm := alarms.get(message)) or recorded.isdisjoint((alarm.key, alarm.text_key)):
             title, _, details = message.partition(": ")
-            yield Problem(message, badge("new", "red"), title, Link("cluster", {}), details)
+            link = Link("cluster", {})
+            yield Problem(id=message, tone="bad", title=title, link=link, details=details)
 
 
-def _jobs_with_losses(
-    incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
-) -> set[str]:
-    """Return the IDs of the jobs that have an incident about failed or missed runs."""
-    losses = {row["id"] for row in incidents if row["kind"] in ("failed", "missed")}
-    return {notice["job_id"] for notice in notices if notice["id"] in losses}
+def _unrecorded_failures(situation: Situation) -> Iterator[Problem]:
+    """Yield the failures without an incident, as of a disabled job or after a user resolved it."""
+    listed = situation.jobs_with_incidents
+    for row in situation.failures:
+        if row["job_id"] not in listed:
+            listed.add(row["job_id"])
+            name, run = f"{row['namespace']}/{row['job_name']}", row.get("execution_id")
+            problem = "missed a run" if row.get("health") == "missed" else "failed"
+            yield Problem(
+                id=name,
+                tone="bad",
+                title=f"{name.removeprefix('default/')} {problem}",
+                link=Link("execution", {"id": run}) if run else Link("job", {"id": row["job_id"]}),
+                namespace=row["namespace"],
+                cause=row.get("error_line") or row["reason"],
+                since=row.get("failing_since", row["last_at"]),
+                jobs=[row["job_id"]],
+            )
+    if (total := situation.overview.get("failing_total", 0)) > len(listed):
+        link = Link("jobs", {"jobs_state": "failing"})
+        yield Problem(id="all", tone="bad", title=f"{total:,} jobs are failing in all", link=link)
 
 
-def _failing_jobs(
-    data: types.Overview, incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
-) -> set[str]:
-    """Return the IDs of the jobs whose failures have a row."""
-    rows: list[Mapping[str, Any]] = [*data.get("failing", []), *data["attention"]]
-    unrecorded = {row["job_id"] for row in rows if row["status"] != "late"}
-    return unrecorded | _jobs_with_losses(incidents, notices)
+def _urgent_anomalies(situation: Situation) -> Iterator[Problem]:
+    """Yield the harmful anomalies that are new, unless their job already has a row."""
+    alerts = {row["id"] for row in situation.incidents if row["kind"] == "finding"}
+    listed = situation.failing_jobs | {
+        notice["job_id"] for notice in situation.notices if notice["id"] in alerts
+    }
+    for anomaly in situation.anomalies:
+        job_id, trend = workflow_id(anomaly["job_id"]), situation.trends.get(anomaly["id"])
+        is_new = display_now() - datetime.fromisoformat(anomaly["first_at"]) < URGENT_AGE
+        is_listed = not listed.isdisjoint((job_id, anomaly["job_id"]))
+        if anomaly.get("harm") == "high" and is_new and not is_listed and not anomaly["imported"]:
+            yield Problem(
+                id=anomaly["id"],
+                tone="warn",
+                title=anomaly_title(anomaly, trend),
+                link=Link("anomalies", {"finding": anomaly["id"]}),
+                namespace=anomaly["namespace"],
+                details=usual_sentence(trend) or anomaly["title"],
+                since=anomaly["first_at"],
+                jobs=[job_id],
+            )
 
 
-def _work_to_repair(console: Console, data: types.Overview, failing: set[str]) -> Iterator[Problem]:
+def _approvals(notices: Sequence[types.Notice]) -> Iterator[Problem]:
+    for notice in notices:
+        if notice["kind"] in ("approval", "review"):
+            yield Problem(
+                id=notice["id"],
+                tone="info",
+                title=f"{notice['job'].removeprefix('default/')} waits for approval",
+                link=notice_link(notice),
+                namespace=notice["job"].partition("/")[0],
+                details=notice["text"],
+                since=notice["since"],
+                action="Review",
+                jobs=[notice["job_id"]],
+            )
+
+
+def _work_to_repair(console: Console, situation: Situation) -> Iterator[Problem]:
     """Yield one row for the outstanding fire times of all jobs that are no longer failing."""
-    if data.get("failing_total", 0) > len(failing):  # it is unknown which jobs have recovered
-        return
+    failing = situation.failing_jobs
+    if situation.overview.get("failing_total", 0) > len(failing):
+        return  # it is unknown which jobs have recovered
     listed = console.client.work.list(
         namespace=console.namespace, since=REPAIR_PERIOD, outstanding=True, limit=WORK_MAX
     )
     works = [work for work in listed["work"] if can_repair(work) and work["job_id"] not in failing]
     if not works:
         return
-    runs = counted(sum(work["fires"] for work in works), "run")
-    state = "Out of date" if all(work["is_out_of_date"] for work in works) else "Recovered"
-    title = f"{state}; {'at least ' if listed['more'] else ''}{runs} to repair"
-    jobs = [*dict.fromkeys(work["job"].removeprefix("default/") for work in works)]
-    link = Link("work", {"work_view": "List", "since": REPAIR_PERIOD})
-    since = works[-1]["scheduled_time"]
-    yield Problem("repair", badge("to repair", "orange"), title, link, _names(jobs), since)
-
-
-def _unrecorded_failures(
-    data: types.Overview, incidents: Sequence[types.Incident], notices: Sequence[types.Notice]
-) -> Iterator[Problem]:
-    """Yield the failures without an incident, as of a disabled job or after a user resolved it."""
-    listed = _jobs_with_losses(incidents, notices)
-    rows: list[Mapping[str, Any]] = [*data.get("failing", []), *data["attention"]]
-    for row in rows:
-        if row["status"] != "late" and row["job_id"] not in listed:
-            listed.add(row["job_id"])
-            name, run = f"{row['namespace']}/{row['job_name']}", row.get("execution_id")
-            problem = "missed a run" if row.get("health") == "missed" else "failed"
-            title = f"{name.removeprefix('default/')} {problem}"
-            link = Link("execution", {"id": run}) if run else Link("job", {"id": row["job_id"]})
-            cause = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
-            since = row.get("failing_since", row["last_at"])
-            yield Problem(name, badge("failed"), title, link, text(cause, link), since)
-    if (total := data.get("failing_total", 0)) > len(listed):
-        link = Link("jobs", {"jobs_state": "failing"})
-        yield Problem("all", badge("failed"), f"Show all {total:,} failing jobs", link)
-
-
-def _notices(
-    notices: Sequence[types.Notice], incidents: Sequence[types.Incident]
-) -> Iterator[Problem]:
-    # An anomaly gets no row if it has its own incident, or began during its job's failures.
-    covered_since = {
-        row["id"]: row.get("first_at", row["opened_at"]) if row["kind"] == "failed" else ""
-        for row in incidents
-        if row["kind"] in ("failed", "finding")
-    }
-    starts: defaultdict[str, list[str]] = defaultdict(list)
-    for notice in notices:
-        if notice["id"] in covered_since:
-            starts[notice["job_id"]].append(covered_since[notice["id"]][:_SECONDS])
-    groups: defaultdict[str, list[types.Notice]] = defaultdict(list)
-    for notice in notices:
-        is_covered = any(start <= (notice["since"] or "") for start in starts[notice["job_id"]])
-        if notice["kind"] == "incident" or (notice["kind"] == "anomaly" and is_covered):
-            continue
-        groups[notice["kind"] if notice["kind"] in GROUPS else notice["id"]].append(notice)
-    for key, group in groups.items():
-        first, jobs = group[0], list(dict.fromkeys(notice["job"] for notice in group))
-        title, link, kind = first["text"], notice_link(first), KINDS[first["kind"]]
-        if key in GROUPS and len(jobs) > 1:
-            title, link = f"{len(jobs):,} {GROUPS[key][0]}", GROUPS[key][1]
-        since = min(filter(None, (notice["since"] for notice in group)), default=None)
-        yield Problem(key, badge(kind.label, kind.color), title, link, _names(jobs), since)
-
-
-def _names(jobs: Sequence[str]) -> str:
-    named = ", ".join(jobs[:NAMES_MAX])
-    return f"{named} and {len(jobs) - NAMES_MAX:,} more" if len(jobs) > NAMES_MAX else named
+    jobs = {work["job_id"]: work["job"].partition("/")[2] for work in works}
+    names, count = [*jobs.values()], sum(work["fires"] for work in works)
+    runs = ("at least " if listed["more"] else "") + counted(count, "run is", "runs are")
+    if all(work["is_out_of_date"] for work in works):
+        title = f"{runs[0].upper()}{runs[1:]} out of date"
+    else:
+        subject = f"{len(names):,} jobs have" if names[1:] else f"{names[0]} has"
+        title = f"{subject} recovered, and {runs} still missing"
+    yield Problem(
+        id="repair",
+        tone="warn",
+        title=title,
+        link=Link("work", {"work_view": "List", "since": REPAIR_PERIOD}),
+        details=abridged_list(names, NAMES_MAX),
+        since=works[0]["scheduled_time"],
+        action="Repair",
+        jobs=[*jobs],
+    )

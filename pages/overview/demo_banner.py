@@ -7,7 +7,9 @@ from typing import Final
 
 import streamlit as st
 
+from app.console.panel import panel, parts
 from app.console.session import Console
+from app.console.table import Link
 from app.console.widgets.format import plain
 from engine.core.english import counted
 
@@ -19,41 +21,38 @@ TOUR_TAG: Final = "demo-tour"
 def demo_banner(console: Console) -> None:
     """Show the banner if there are demo jobs. Only the demo company has a tour."""
     jobs = console.client.jobs
-    if not jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]:
-        return
     tour = jobs.list(tag=[DEMO_TAG, TOUR_TAG]).first()["jobs"]
-    job_ids = {job["tags"][TOUR_TAG]: job["id"] for job in tour}
-    text = (
-        "**Example Outfitters** is a fictional company. Its jobs and history are synthetic."
-        if tour
-        else "The example jobs in the namespace `demo` and their history are synthetic."
+    if not tour and not jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]:
+        return
+    stops = _tour(console, {job["tags"][TOUR_TAG]: job["id"] for job in tour}) if tour else ()
+    links = (
+        parts.link(stop, f"{number}. {label}") for number, (label, stop) in enumerate(stops, 1)
     )
-    with st.container(border=True, key="demo_banner", gap="xsmall"):
-        with st.container(horizontal=True, vertical_alignment="center"):
-            st.markdown(f":violet-badge[:material/science: Demo] {text}", width="stretch")
-            if console.may("job:delete") and st.button(
-                "Remove the demo", icon=":material/delete_sweep:", type="tertiary"
-            ):
-                st.dialog("Remove the demo?")(confirm_removal)(console)
-        if tour:
-            with st.container(horizontal=True, gap="xsmall", key="demo_tour"):
-                for number, (label, page, params) in enumerate(_tour(console, job_ids), 1):
-                    console.link(f"{number}\\. {label}", page, **params)
+    text = (
+        "Example Outfitters is fictional, and its history is synthetic."
+        if tour
+        else "The example jobs in the namespace demo and their history are synthetic."
+    )
+    removal = parts.button("Remove the demo", "remove") if console.may("job:delete") else None
+    panel(
+        parts.notice("info", "Demo", parts.toned(text), *links, last=removal),
+        key="demo_banner",
+        actions={"remove": lambda _: st.dialog("Remove the demo?")(confirm_removal)(console)},
+    )
 
 
-def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, str, dict[str, str]]]:
-    """Yield the label, page and parameters of each stop whose subject still exists."""
-    if job_id := job_ids.get("failure"):
+def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, Link]]:
+    """Yield the label and link of each stop whose subject still exists."""
+    pipeline = job_ids.get("pipeline")
+    if job_id := pipeline or job_ids.get("failure"):
         failed = console.client.jobs.list_executions(job_id, status=["failed"], limit=1).first()
         for run in failed["executions"]:
-            yield "See why the backup failed", "execution", {"id": run["id"]}
-    if job_id := job_ids.get("pipeline"):
-        yield "Debug a pipeline", "job", {"id": job_id}
-    if job_id := job_ids.get("workflow"):
-        yield "Approve a workflow run", "job", {"id": job_id}
-    yield "Apply a recommendation", "schedules", {}
-    yield "Find what got slower", "anomalies", {"type": "slowdown"}
-    yield "Query the history", "sql", {"query": "demo-hours-by-namespace"}
+            yield "A failed run", Link("execution", {"id": run["id"]})
+    yield "A repair", Link("work", {"work_unfinished": "true"})
+    if pipeline:
+        yield "A result", Link("job", {"id": pipeline})
+    yield "An anomaly", Link("anomalies", {"type": "metric"})
+    yield "The night's plan", Link("schedules", {})
 
 
 def confirm_removal(console: Console) -> None:

@@ -25,7 +25,7 @@ INSET: Final = 0.2
 """Padding above and below a lane's bars, as a fraction of the lane's height."""
 WIDTH_MIN: Final = 1 / 320
 """Minimum width of a bar, as a fraction of the time window, so that it stays visible."""
-CELL_FILL: Final = 0.8
+CELL_FILL: Final = 0.92
 """The share of its cell that a bar fills, in a lane whose runs are merged."""
 SLICE_MIN: Final = 0.2
 """Minimum share of a merged bar's height for each outcome, so that one failure shows."""
@@ -181,8 +181,10 @@ def _bars(
     """
     begin, end = _extent(mark, frame)
     if cell_ms := lane["cell_s"] * 1000:  # bars are even, whether a cell has one run or several
-        filled = begin + CELL_FILL * cell_ms
-        end = min(frame.span_ms, filled if mark["runs"] > 1 else max(end, filled))
+        cell_start = begin // cell_ms * cell_ms
+        filled = min(cell_start + CELL_FILL * cell_ms, frame.x(None), frame.span_ms)
+        is_long = mark["runs"] == 1 and end - begin > cell_ms
+        begin, end = (begin, end) if is_long else (cell_start, filled)
     wide = max(end, begin + frame.span_ms * WIDTH_MIN)
     if end <= frame.span_ms < wide:  # widen the latest runs to the left, or they would be cut off
         begin, wide = frame.span_ms * (1 - WIDTH_MIN), frame.span_ms

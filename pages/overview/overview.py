@@ -1,32 +1,47 @@
-"""Console overview page: what needs attention, a few figures, and the recent runs."""
+"""Overview: what needs you, what runs next, the last days, and what has changed."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Final
+from zoneinfo import ZoneInfo
 
 import streamlit as st
 
 from analytics.charts.units import milliseconds
 from app.console.page import Page
+from app.console.panel import Element, panel, parts
 from app.console.session import Console
-from app.console.widgets.format import percent
-from app.console.widgets.layout import first_job, header
+from app.console.table import Link
+from app.console.widgets.format import display_now, percent
+from app.console.widgets.layout import header, more_menu
 from app.console.widgets.live import live
-from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter, open_in_sql
+from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter
 from app.console.widgets.time_range import TimeRange, time_range_control
-from pages.overview.attention import needs_attention
+from engine.core.english import counted
+from pages.explore.trend_tiles import read_anomaly_trends, relative_change, trend_chart, trend_tile
+from pages.jobs.notices import read_notices
+from pages.overview.attention import Situation, find_problems, read_incidents
 from pages.overview.demo_banner import demo_banner
+from pages.overview.inbox import show_inbox
+from pages.overview.recent_days import show_recent_days
+from pages.overview.welcome import show_welcome
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Overview", ":material/space_dashboard:", 0, "Overview")
-PACE_S: Final = 5.0
-LONG_RANGE_PACE_S: Final = 15.0
-"""Minimum interval between refreshes of a range over an hour, which is more expensive to query."""
+PAGE = Page(
+    "Overview",
+    ":material/dashboard:",
+    0,
+    "Overview",
+    keywords="incidents acknowledge snooze resolve attention",
+)
+PACE_S: Final = 10.0
+ANOMALIES_READ: Final = 12
+CHANGES_SHOWN: Final = 3
 FIGURES_SQL: Final = """count(*) FILTER (is_success) / nullif(sum(evaluated), 0) AS success_rate,
   count(*) FILTER (is_failure) AS failed,
   sum(missed) AS missed,
@@ -36,68 +51,91 @@ FIGURES_SQL: Final = """count(*) FILTER (is_success) / nullif(sum(evaluated), 0)
 
 def render(console: Console) -> None:
     if not console.client.cluster.status()["jobs_total"]:
-        caption = "There are no jobs yet. Choose a way to get started."
-        with header("Welcome", caption if console.may("job:create") else ""):
-            pass
-        first_job(console)
+        show_welcome(console)
         return
-    with header("Overview", console.shared_axis_zone_caption()):
-        period = time_range_control(console, "24h")
-        if console.may("job:create") and st.button(
-            "New job", type="primary", icon=":material/add:", shortcut="N"
-        ):
+    now = display_now().astimezone(ZoneInfo(console.zone))
+    place = console.zone.rpartition("/")[2].replace("_", " ")
+    with header("Overview", f"{now:%A %-d %B}, with times in {place}"):
+        if console.may("job:create") and st.button("New job", type="primary", shortcut="N"):
             console.go("editor")
+        menu = st.container(width="content")
     demo_banner(console)
-    pace_s = PACE_S if period.length <= timedelta(hours=1) else LONG_RANGE_PACE_S
-    live("overview_live", partial(_content, console, period), pace_s=pace_s, every="30s")
+    body = st.container()
+    with st.container(horizontal=True, horizontal_alignment="right"):
+        period = time_range_control(console, "24h")
+    with menu:
+        entries: dict[str, Callable[[], None]] = {
+            "All incidents": partial(console.go, "notifications"),
+            "Outstanding work": partial(console.go, "work", work_unfinished="true"),
+            "Timeline": partial(console.go, "timeline", **period.params),
+            "Open in SQL": lambda: console.go(
+                "sql", sql=RunFilter(period).sql(console, FIGURES_SQL)
+            ),
+        }
+        more_menu(entries, key="overview")
+    with body:
+        live("overview_live", partial(_content, console, period), pace_s=PACE_S, every="30s")
 
 
 def _content(console: Console, period: TimeRange) -> None:
-    period, namespace = period.current(), console.namespace or None
-    data = console.client.overview(
-        window=period.window, until=period.until, timeline=False, namespace=namespace
+    period = period.current()
+    situation = _read_situation(console, period)
+    problems = find_problems(console, situation)
+    show_inbox(console, situation, problems)
+    show_recent_days(console, problems, situation.overview.get("latest_result"))
+    panel(_changes(situation), _figures(console, situation.overview, period), key="changes")
+
+
+def _read_situation(console: Console, period: TimeRange) -> Situation:
+    client, namespace = console.client, console.namespace or None
+    anomalies = client.findings.list(
+        namespace=namespace, state="open", sort="harm", grouped=True, limit=ANOMALIES_READ
+    ).first()["findings"]
+    measured = [row["id"] for row in anomalies if row["signal"] in ("duration", "metric")]
+    return Situation(
+        overview=client.overview(
+            window=period.window, until=period.until, timeline=False, namespace=namespace
+        ),
+        status=client.cluster.status(),
+        notices=read_notices(console)["notices"],
+        incidents=read_incidents(console),
+        anomalies=anomalies,
+        trends=read_anomaly_trends(console, measured),
     )
-    needs_attention(console, data, console.client.cluster.status())
-    _figures(console, data, RunFilter(period))
 
 
-def _figures(console: Console, data: types.Overview, runs: RunFilter) -> None:
-    """Show the figures, each above the links to the runs behind it."""
-    counts, lateness = data["counts"], data["lateness_ms"]
-    failed, missed = data.get("failures", counts["failed"]), data.get("missed", 0)
-    all_time = RunFilter(TimeRange.parse("all", "", "UTC"))
-    losses = {f"{failed:,} failed": replace(runs, status="failed")}
-    if missed:
-        losses[f"{missed:,} missed"] = replace(runs, status="missed")
-    figures = [
-        ("Success rate", percent(data["success_rate"]), losses),
-        (
-            "Runs",
-            f"{sum(counts.values()) - counts['skipped']:,}",
-            {"Show runs": replace(runs, status=NOT_SKIPPED)},
-        ),
-        (
-            "Lateness p95",
-            milliseconds(lateness["p95"]),
-            {"Show late runs": replace(runs, sort="-lateness")},
-        ),
-        (
-            "In progress",
-            f"{data['running'] + data['pending']:,}",
-            {
-                f"{data['running']:,} running": replace(all_time, status="running"),
-                f"{data['pending']:,} waiting": replace(all_time, status="pending"),
-            },
-        ),
+def _changes(situation: Situation) -> Element | None:
+    trends = [trend for trend in situation.trends.values() if relative_change(trend) is not None]
+    tiles = [
+        trend_tile(
+            trend,
+            Link("anomalies", {"finding": trend["anomaly_id"]}),
+            "duration" if trend["measure"] == "duration" else trend["title"],
+            trend_chart(trend, 84),
+        )
+        for trend in trends[:CHANGES_SHOWN]
     ]
-    with st.container(border=True, gap="xsmall", key="figures"):
-        *columns, last = st.columns([3] * len(figures) + [2])
-        with last:
-            open_in_sql(console, runs.sql(console, FIGURES_SQL))
-        for column, (label, value, links) in zip(columns, figures, strict=True):
-            column.metric(label, value)
-            with column.container(horizontal=True, gap=None):
-                for title, behind in links.items():
-                    console.link(title, "executions", **behind.params)
-        if notice := data.get("notice"):
-            st.warning(notice, icon=":material/history:")
+    if not situation.anomalies:
+        return None
+    more = parts.link(Link("anomalies", {}), "All anomalies")
+    caption = "" if tiles else "some jobs have anomalies"
+    return parts.section("What changed", caption, parts.tiles(CHANGES_SHOWN, *tiles), more=more)
+
+
+def _figures(console: Console, overview: types.Overview, period: TimeRange) -> Element:
+    """Return the figures of the period. Each links to the runs behind it."""
+    counts, runs = overview["counts"], RunFilter(period)
+    failed, missed = overview.get("failures", counts["failed"]), overview.get("missed", 0)
+    figures = {
+        counted(sum(counts.values()) - counts["skipped"], "run"): replace(runs, status=NOT_SKIPPED),
+        f"{failed:,} failed": replace(runs, status="failed"),
+    }
+    if missed:
+        figures[f"{missed:,} missed"] = replace(runs, status="missed")
+    if overview["success_rate"] is not None:
+        figures[f"{percent(overview['success_rate'])} succeeded"] = replace(runs, status="success")
+    if (lateness := overview["lateness_ms"]["p95"]) is not None:
+        figures[f"95% started within {milliseconds(lateness)}"] = replace(runs, sort="-lateness")
+    links = (parts.link(Link("executions", shown.params), text) for text, shown in figures.items())
+    notice = parts.toned(overview.get("notice", ""), "warn")
+    return parts.section(period.label(console.zone), "", parts.links(*links, notice))

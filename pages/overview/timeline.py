@@ -53,14 +53,18 @@ MOVES: Final = (
 )
 """Each button's label, icon and key, and how far it moves each end, as a share of the length."""
 
+_FILTER_PARAMS: Final = ("timeline_q", "timeline_tag", "timeline_by", "timeline_status")
 _HINT: Final = "click a bar to open it, drag to zoom in"
 
 
 def render(console: Console) -> None:
     with header("Timeline", console.shared_axis_zone_caption()):
+        chosen = sum(bool(st.query_params.get(name)) for name in _FILTER_PARAMS)
+        with st.popover(f"Filters ({chosen})" if chosen else "Filters", key="timeline_filters"):
+            filters = _filters(console)
         period = time_range_control(console, "1h")
     draw = st.fragment(run_every="10s" if period.is_live else None, key="timeline_live")(_board)
-    draw(console, period, _filters(console))
+    draw(console, period, filters)
 
 
 def _show_window(since: datetime, until: datetime) -> None:
@@ -72,7 +76,7 @@ def _show_window(since: datetime, until: datetime) -> None:
 
 
 def _filters(console: Console) -> dict[str, Any]:
-    with st.container(horizontal=True, key="filters_timeline"):
+    with st.container(horizontal=True):
         search = st.text_input(
             "Job", key="timeline_q", bind="query-params", placeholder="namespace/name", width=200
         )

@@ -14,7 +14,11 @@ from app.api.envelope import errors
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.overview.failures import describe_failures
-from app.features.overview.schemas import Overview
+from app.features.overview.schemas import LatestResult, Overview
+from app.node.services import Services
+from engine.history.readable import fetch_all
+from engine.history.storage.sqlfiles import sql
+from engine.model.workflows.workflow import workflow_id
 
 router = ApiRouter(
     prefix="/api/v1",
@@ -24,6 +28,7 @@ router = ApiRouter(
 )
 
 UP_NEXT_MAX: Final = 8
+PICTURE_BYTES_MAX: Final = 1_000_000
 
 
 @router.get("/overview", responses=errors(400))
@@ -63,5 +68,15 @@ async def overview(
         "up_next": await run_in_threadpool(upcoming_runs, view, UP_NEXT_MAX),
         "jobs_total": total,
         "jobs_enabled": enabled,
+        "latest_result": await run_in_threadpool(_latest_result, services),
     }
     return fetched(request, cast(Overview, data))
+
+
+def _latest_result(services: Services) -> LatestResult | None:
+    rows = fetch_all(services.history, sql("latest_picture"), {"size_max": PICTURE_BYTES_MAX})
+    for execution_id, job_id, name in rows:
+        if job := services.view.job(workflow_id(job_id)):
+            ref = f"{job.namespace}/{job.name}"
+            return {"execution_id": execution_id, "job_id": job.id, "job": ref, "name": name}
+    return None

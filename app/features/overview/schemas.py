@@ -67,6 +67,15 @@ class Notices(ResponseModel):
     total: dict[str, int]
 
 
+class LatestResult(ResponseModel):
+    """The latest image or chart that a run or a step has left."""
+
+    execution_id: str
+    job_id: str
+    job: str
+    name: str
+
+
 class Overview(ResponseModel):
     """A summary of the cluster's jobs and runs in a time window."""
 
@@ -98,6 +107,7 @@ class Overview(ResponseModel):
     timeline: list[dict[str, Any]]
     jobs_total: int
     jobs_enabled: int
+    latest_result: NotRequired[Annotated[LatestResult | None, Field(default=None)]]
 
 
 _MarkFrom = TypedDict("_MarkFrom", {"from": str | None})

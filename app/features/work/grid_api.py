@@ -85,6 +85,9 @@ async def read_work_grid(
     q: Annotated[
         str, Query(description="A job's namespace/name, or a part of it. Includes its chain.")
     ] = "",
+    job_id: Annotated[
+        list[str] | None, Query(description="Only the chains of these jobs, in this order.")
+    ] = None,
     tag: Annotated[list[str] | None, Query(description="Only jobs with all of these tags.")] = None,
     target: Annotated[str, Query(description="Only jobs with this host:port or connection.")] = "",
     namespace: str = "",
@@ -107,6 +110,7 @@ async def read_work_grid(
     def build() -> WorkGrid:
         visible = select_jobs(services, (), (), namespace)
         chains = _search(_chains([job for job in visible if _matches(job, tag or (), target)]), q)
+        chains = _chains_with(chains, job_id) if job_id else chains
         jobs = [job for chain in chains for job in chain][: None if unfinished else limit]
         last = through or _today(jobs, services.clock.now_us())
         dates = [last - timedelta(ago) for ago in reversed(range(days))]
@@ -155,6 +159,12 @@ def _search(chains: list[list[Job]], text: str) -> list[list[Job]]:
     return exact or [
         chain for chain in chains if any(text.lower() in _name(job).lower() for job in chain)
     ]
+
+
+def _chains_with(chains: list[list[Job]], job_ids: Sequence[JobId]) -> list[list[Job]]:
+    numbers = {job.id: number for number, chain in enumerate(chains) for job in chain}
+    chosen = dict.fromkeys(numbers[job_id] for job_id in job_ids if job_id in numbers)
+    return [chains[number] for number in chosen]
 
 
 def _today(jobs: Sequence[Job], now_us: Instant) -> date:

@@ -51,7 +51,7 @@ function row({ name, link: target, is_selected: isSelected, cells }) {
 function table({ days, rows }) {
   const corner = rows[0].name ? element("td", { className: "names" }) : ""
   const head = element("thead", {}, element("tr", {}, corner, ...days.map(dayHeader)))
-  return element("table", { ariaLabel: "Results by day" }, head, element("tbody", {}, ...rows.map(row)))
+  return element("table", { ariaLabel: "Results by day", style: `--days:${days.length}` }, head, element("tbody", {}, ...rows.map(row)))
 }
 
 const positionOf = (anchor) => [anchor.closest("tr").rowIndex, anchor.parentElement.cellIndex]

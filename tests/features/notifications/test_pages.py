@@ -12,9 +12,10 @@ EMAIL = {"to": "a@example.com, b+c@example.com", "server": "mail.example.com", "
 
 
 @pytest.mark.slow
-def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages: Pages) -> None:
+def test_the_first_channel_is_added_and_then_edited(pages: Pages) -> None:
     client = pages.client
-    at = pages.open("notifications.notifications")
+    assert "No incidents" in unescaped_texts(pages.open("notifications.notifications"))
+    at = pages.open("notifications.channels", new="channel")
     at.button_group[-1].set_value("Other").run()
     field(at, "Address ∗").set_value("smpt://127.0.0.1")
     press(at, "Save")
@@ -32,7 +33,6 @@ def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages:
     field(at, "Address ∗").set_value(f"{client.url}/echo")
     press(at, "Save and send test")
     assert client.channels.read("other")["version"] == 2
-    assert "No incidents" in unescaped_texts(at)
 
     at = press(pages.open("notifications.channels"), "Edit")
     field(at, "Description").set_value("The operators")

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 import pytest
+from streamlit.testing.v1 import AppTest
 
 from app.api.problems import answer
+from app.console.widgets.format import ago, display_now
 from app.node.health import alarm_fields
 from engine.core.alarms import Alarm
 from engine.core.clock import DAY_US, to_datetime
@@ -22,16 +25,15 @@ from tests.kit.incidents import incident
 from tests.kit.page_node import (
     PageNode,
     press,
-    texts,
 )
-from tests.kit.tables import Table, table_of
+from tests.kit.panels import panel_buttons, panel_links, panel_texts, press_in_panel
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
 LINKS = {
     "1 failed": {"executions_status": "failed", "since": "7d"},
-    "Show late runs": {"sort": "-lateness", "since": "7d"},
-    "0 running": {"executions_status": "running", "since": "all"},
+    "2 runs": {"executions_status": "not skipped", "since": "7d"},
 }
 
 
@@ -51,40 +53,40 @@ def test_empty_overview_offers_a_first_job_and_the_demo(node: PageNode) -> None:
     assert dict(node.requests("POST", "demo")[-1].query_params) == {"company": "true"}
 
 
-def inbox(node: PageNode) -> Table:
-    return table_of(node.pages.open("overview.overview"), "attention")
+def overview(node: PageNode, **params: str) -> AppTest:
+    return node.pages.open("overview.overview", **params)
+
+
+def inbox(node: PageNode) -> list[str]:
+    """Return the rows that need attention."""
+    return [row for row in panel_texts(overview(node), "item") if "Nothing needs you" not in row]
+
+
+def targets(node: PageNode) -> list[tuple[str, dict[str, str]]]:
+    """Return where the main button of each row leads."""
+    links = panel_links(overview(node))
+    return [(page, params) for text, page, params in links if text in ("Open", "Review", "Repair")]
 
 
 def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode) -> None:
     job = node.create_job("backup", timezone="Europe/Berlin")
-    failed = node.finished_run(job)
-    node.finished_run(job, AttemptOutcome.SUCCESS)
-    app = node.pages.open("overview.overview", zone="job", since="7d")
-    assert "time axis in UTC" in texts(app)
-    assert [metric.value for metric in app.metric][:2] == ["50.0%", "2"]
-    for label in LINKS:
-        node.pages.come_back(press(app, label))
-    assert node.pages.went == [("executions", params) for params in LINKS.values()]
-    runs = node.pages.open("executions.executions", **LINKS["1 failed"])
-    assert table_of(runs, "runs").ids == [failed]
+    failed, succeeded = node.finished_run(job), node.finished_run(job, AttemptOutcome.SUCCESS)
+    node.start_run(job)
+    app = overview(node, zone="job", since="7d")
+    links = {text: params for text, page, params in panel_links(app) if page == "executions"}
+    assert links.items() >= LINKS.items()
+    assert {"50.0% succeeded", "1 run is in progress"} <= links.keys()
+    for label, ids in (("1 failed", {failed}), ("2 runs", {failed, succeeded})):
+        assert {
+            *table_of(node.pages.open("executions.executions", **links[label]), "runs").ids
+        } == ids
 
-    next(button for button in app.button if button.label == "Open in SQL").click().run()
+    press(app, "Open in SQL")
     assert node.door.history.wait_for_export(node.door.store.index, 120)
     result = node.client.request(
         "POST", "/api/v1/sql", document={"sql": node.pages.went[-1][1]["sql"]}
     )
     assert result["rows"][0][:4] == [0.5, 1, 0, 2]
-
-
-def test_the_link_below_the_number_of_runs_shows_only_those_that_it_counts(node: PageNode) -> None:
-    job = node.create_job("backup")
-    finished = node.finished_run(job)
-    node.start_run(job)
-    app = node.pages.open("overview.overview", since="7d")
-    next(button for button in app.button if button.label == "Show runs").click().run()
-    runs = node.pages.open("executions.executions", **node.pages.went[-1][1])
-    assert runs.selectbox("executions_status").value == "not skipped"
-    assert table_of(runs, "runs").ids == [finished]
 
 
 def failed_run(node: PageNode, job: Any, response: str) -> str:
@@ -102,14 +104,14 @@ def test_failing_job_needs_attention_until_it_succeeds(
     run = failed_run(node, job, "![x](y) is full")
     now_us = node.door.clock.now_us
     monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
-    rows = inbox(node)
-    assert rows.texts("Needs attention")[0][1].endswith("![x](y) is full")
-    assert rows.links("Needs attention") == [("execution", {"id": run})] * 2
+    assert inbox(node)[0].startswith("backup failed ![x](y) is full")
+    assert targets(node) == [("execution", {"id": run})]
+    assert panel_texts(overview(node), "answer") == ["Your job is failing. 1 thing needs you."]
 
     node.client.executions.cancel(node.client.jobs.trigger(job["id"])["id"])
     assert [row["execution_id"] for row in node.client.overview()["failing"]] == [run]
     node.finished_run(job, AttemptOutcome.SUCCESS)
-    assert inbox(node).ids == []
+    assert inbox(node) == []
 
 
 def test_a_job_is_failing_since_its_first_failure_after_a_success(
@@ -125,7 +127,7 @@ def test_a_job_is_failing_since_its_first_failure_after_a_success(
         ends.append(node.client.executions.read(node.finished_run(job))["completed_at"])
         (cause,) = node.client.overview()["causes"]
         assert (cause["failing_since"], cause["since"]) == (ends[0], ends[-1])
-    assert ends[0][:10] in str(inbox(node).parts("Since"))
+    assert ago(ends[0], display_now()) in inbox(node)[0]
 
 
 def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: PageNode) -> None:
@@ -141,16 +143,18 @@ def test_an_incident_is_one_row_with_its_actions_and_the_edit_before_it(node: Pa
         previous_us=first_us - DAY_US,
     )
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(shared,)))
-    rows = inbox(node)
-    assert (rows.ids, rows["State"]) == (["inc_1", "default/other"], ["returned", "failed"])
-    assert rows.texts("Needs attention")[0][2].endswith("edited job ann (timeout)")
-    assert rows.texts("Actions")[0] == ["Acknowledge", "Snooze", "Repair"]
+    first, second = sorted(inbox(node), key=lambda row: row.startswith("other failed"))
+    assert "this has happened before · began after" in first
+    assert "edited job ann (timeout)" in first
+    assert second.startswith("other failed")
+    actions = [label for label, *_ in panel_buttons(overview(node))]
+    assert actions == ["Acknowledge", "Snooze", "Resolve", "Repair"]
     details = node.pages.open("notifications.notifications", incident="inc_1")
     assert {*table_of(details, "incident_work").ids} == {*runs[:2]}
 
-    press(inbox(node).act("Snooze", "inc_1"), "Snooze 1 incident")
-    assert inbox(node)["State"] == ["failed", "snoozed"]
-    press(inbox(node).act("Repair", "inc_1"), "Start repair")
+    press(press_in_panel(overview(node), "Snooze"), "Snooze 1 incident")
+    assert ["snoozed" in row for row in inbox(node)] == [False, True]
+    press(press_in_panel(overview(node), "Repair"), "Start repair")
     (repair,) = node.door.store.view.repairs()
     assert {*repair.items} == {*runs[:2]}
 
@@ -168,23 +172,27 @@ def test_a_rejected_approval_is_no_failure(node: PageNode) -> None:
     assert node.door.queries.tallies(0) == {}
 
 
+def zero_rows(job_id: str, since_us: int):
+    fields = {"signal": "metric", "metric": "rows", "unit": "number", "value": 0.0}
+    return make_finding(job_id=job_id, first_us=since_us, last_us=since_us, **fields)
+
+
 def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
     job = node.create_job("disabled")
     run = node.finished_run(job)
     node.set_status(**alarm_fields([Alarm("backup_failing", "the backup is failing: no space")]))
-    node.door.store.apply(RecordFindings(findings=(make_finding(job_id=job["id"]),)))
+    empty = zero_rows(node.create_job("load")["id"], node.door.clock.now_us())
+    node.door.store.apply(RecordFindings(findings=(empty,)))
     steps = {"ask": {"type": "approval", "config": {"message": "Publish?"}}}
     flow = node.client.workflows.create({"name": "release", "nodes": steps})
     leader = FakeLeader(node.door)
     waiting = node.client.jobs.trigger(flow["id"])["id"]
     leader.finish()
-    rows = inbox(node)
-    assert rows["State"] == ["new", "failed", "approval", "anomaly"]
-    assert rows.links("Needs attention") == [
+    assert targets(node) == [
         ("cluster", {}),
-        *[("execution", {"id": run})] * 2,
-        ("execution", {"id": waiting}),
+        ("execution", {"id": run}),
         ("anomalies", {"finding": "fin_1"}),
+        ("execution", {"id": waiting}),
     ]
     assert node.client.list_notices(namespace="other") == {"notices": [], "total": {}}
 
@@ -195,17 +203,18 @@ def test_an_alarm_and_its_incident_are_one_row(node: PageNode) -> None:
     node.set_status(**alarm_fields([full, other]))
     recorded = incident(kind=AlertKind.ALARM, key=full.key, title="n1 is almost full")
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(recorded,)))
-    assert inbox(node).ids == ["n2 is full", "inc_1"]
+    assert [row[:7] for row in inbox(node)] == ["n2 is f", "n1 is a"]
 
 
-@pytest.mark.parametrize(("days_before", "states"), [(0, ["new"]), (1, ["new", "anomaly"])])
-def test_an_anomaly_that_began_with_an_incident_has_no_row(node, days_before, states) -> None:
-    job, now_us = node.create_job("backup")["id"], node.door.clock.now_us()
-    failure = incident(jobs=(job,), first_us=now_us)
-    anomaly = make_finding(job_id=job, first_us=now_us - days_before * DAY_US, last_us=now_us)
+def test_an_anomaly_has_no_row_beside_an_incident_or_after_a_week(node) -> None:
+    failing, other = (node.create_job(name)["id"] for name in ("backup", "load"))
+    now_us = node.door.clock.now_us()
+    failure = incident(jobs=(failing,), first_us=now_us)
+    old = replace(zero_rows(other, now_us - 8 * DAY_US), id="fin_2")
     node.door.store.apply(RecordIncidents(epoch=node.door.store.view.epoch, incidents=(failure,)))
-    node.door.store.apply(RecordFindings(findings=(anomaly,)))
-    assert inbox(node)["State"] == states
+    node.door.store.apply(RecordFindings(findings=(zero_rows(failing, now_us), old)))
+    assert targets(node) == [("notifications", {"incident": "inc_1"})]
+    assert ("All anomalies", "anomalies", {}) in panel_links(overview(node))
 
 
 def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) -> None:
@@ -213,7 +222,7 @@ def test_a_recovered_job_has_a_row_until_its_work_is_repaired(node: PageNode) ->
     day = to_datetime(node.door.store.now_us() - 3 * DAY_US).date()
     run_date(node, job, day, AttemptOutcome.FAILED)
     node.finished_run(job, AttemptOutcome.SUCCESS)
-    assert inbox(node).texts("Needs attention") == [["Recovered; 1 run to repair", "nightly"]]
+    assert inbox(node)[0].startswith("nightly has recovered, and 1 run is still missing")
     assert len(node.requests("GET", "work")) == 1
     run_date(node, job, day)
-    assert inbox(node).ids == []
+    assert inbox(node) == []
