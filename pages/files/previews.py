@@ -20,6 +20,7 @@ TEXT_CHARS_MAX: Final = 100_000
 """A browser takes seconds to format a longer text."""
 SHORT_LINES_MAX: Final = 14
 HEIGHT_PX: Final = 340
+FIGURE_HEIGHT_PX: Final = 240
 """The height of a preview that scrolls, and of a figure that does not set its own."""
 _LANGUAGES: Final = {
     ".py": "python",
@@ -117,7 +118,7 @@ def show_figure(document: Mapping[str, Any], *, alt: str, key: str) -> None:
         figure = go.Figure(parts, skip_invalid=True)
     except Exception as error:  # Plotly raises errors of many types for odd documents
         raise UnreadableFileError("it is not a valid Plotly figure") from error
-    height = min(int(figure.layout.height or HEIGHT_PX), 3 * HEIGHT_PX)
+    height = min(int(figure.layout.height or FIGURE_HEIGHT_PX), 3 * HEIGHT_PX)
     traces = [*figure.data, *(trace for frame in figure.frames for trace in frame.data)]
     if not TRACE_TYPES.issuperset(trace.type for trace in traces):
         # Maps and 3D need Streamlit's copy of Plotly, which is three times as large.

@@ -5,18 +5,17 @@ from __future__ import annotations
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
 
-import streamlit as st
-
+from app.console.panel import Element, parts
 from app.console.session import Console
+from app.console.table import Link
 from app.console.widgets.format import (
     cause,
-    code_span,
     display_now,
-    plain,
     short_day,
     short_time,
 )
 from pages.executions.run_table import FAILED
+from pages.jobs.notices import notice_link
 from pages.jobs.recent_runs import RecentRuns
 from pages.workflows.states import first_failed_step, short_error
 
@@ -28,14 +27,14 @@ CAUSE_SHOWN: Final = 200
 
 def failure_banner(
     console: Console, job: types.Job, recent: RecentRuns, incident: types.Notice | None
-) -> bool:
-    """Show the latest failure with a link to the incident, and return whether the job is failing.
+) -> tuple[Element | None, bool]:
+    """Return the latest failure with a link to the incident, and whether the job is failing.
 
-    Once a later run has succeeded, the failure is only a caption.
+    Once a later run has succeeded, the failure is only a quiet line.
     """
     run = _latest_failure(console, job, recent)
     if run is None:
-        return False
+        return None, False
     zone, states = console.zone_of(job), recent.steps.get(run["id"], {})
     step = first_failed_step(states)
     if run.get("date"):
@@ -43,22 +42,17 @@ def failure_banner(
     else:
         subject = f"The run of {short_time(run['scheduled_time'], zone, display_now())}"
     verb = "failed" if run["status"] == "failed" else "has an unknown result"
-    sentence = f"{subject} {verb} in {plain(step)}." if step else f"{subject} {verb}."
+    sentence = f"{subject} {verb} in {step}." if step else f"{subject} {verb}."
     error = short_error(states[step]) if step else cause(run, zone)
-    reason = code_span((run.get("cause_line") or error)[:CAUSE_SHOWN])
-    if not run.get("cause_line") and error.startswith("exit status"):
-        reason += " Its output names no cause."
+    reason = parts.code((run.get("cause_line") or error)[:CAUSE_SHOWN])
+    has_no_cause = not run.get("cause_line") and error.startswith("exit status")
+    note = parts.toned("Its output names no cause." if has_no_cause else "")
+    to_run = parts.link(Link("execution", {"id": run["id"]}), "Open the run")
     if any(other["status"] == "success" and _end_of(other) > _end_of(run) for other in recent.runs):
-        with st.container(horizontal=True, vertical_alignment="center", key="beside_recovered"):
-            st.caption(f"{sentence} {reason} · A later run succeeded.", width="content")
-            console.link("Open the run", "execution", id=run["id"])
-        return False
-    with st.container(horizontal=True, vertical_alignment="center", key="job_failure"):
-        st.markdown(f":red[●] &nbsp; **{sentence}** &nbsp; {reason}", width="stretch")
-        if incident:
-            console.link("Open the incident", "notifications", incident=incident["id"])
-        console.link("Open the run", "execution", id=run["id"])
-    return True
+        recovery = parts.toned("A later run succeeded.")
+        return parts.row(parts.toned(sentence), reason, note, recovery, to_run), False
+    to_incident = parts.link(notice_link(incident), "Open the incident") if incident else None
+    return parts.notice("bad", sentence, reason, note, last=parts.row(to_incident, to_run)), True
 
 
 def _latest_failure(console: Console, job: types.Job, recent: RecentRuns) -> types.Execution | None:

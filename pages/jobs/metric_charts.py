@@ -3,28 +3,32 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime
+from datetime import UTC, datetime, time, timedelta
 from http import HTTPStatus
+from math import copysign
 from statistics import median
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-import msgspec
 import streamlit as st
 
-from analytics.charts.clock import chart_clock_for
-from analytics.charts.parts import DAY_MS
-from analytics.charts.plot import plot
-from analytics.charts.units import format_metric, metric_title, metric_unit
-from analytics.reports.document import Chart, Unit
+from analytics.charts.units import (
+    axis_unit,
+    format_metric,
+    format_number,
+    metric_title,
+    metric_unit,
+    round_step,
+)
 from app.client.errors import ApiError
+from app.console.panel import Element, panel, parts
+from app.console.panel.small_chart import Label, Point, SmallChart, small_chart
 from app.console.session import Console
-from app.console.widgets import descriptions
-from app.console.widgets.explore import clicked_point
-from app.console.widgets.format import plain
+from app.console.table import Link
+from app.console.widgets.format import local_time, signed_percent
 from app.console.widgets.time_range import TimeRange
 from engine.core.clock import from_datetime, rfc3339
 from engine.timing.periods import Covers, Dates
-from pages.jobs.code_marks import code_of_runs, effect_of_code, mark_code_changes
+from pages.jobs.code_marks import code_marks, code_of_runs, effect_of_code
 from pages.jobs.metric_goal import goal_button
 from pages.jobs.recent_runs import RUNS_READ, RecentRuns, run_order
 from pages.jobs.shown_job import ShownJob
@@ -38,14 +42,8 @@ CHARTS_MAX: Final = 9
 STEPS_MAX: Final = 12
 """The number of steps whose metrics are read, with one request each."""
 VALUES_MAX: Final = 500
-CHARTS_PER_ROW: Final = 3
-HEIGHT_PX: Final = 130
+HEIGHT_PX: Final = 84
 CPU, MEMORY = "cpu_ms", "peak_memory_bytes"
-_TIME_TICKS: Final = [
-    {"dtickrange": [None, DAY_MS - 1], "value": "%H:%M"},
-    {"dtickrange": [DAY_MS, None], "value": "%-d %b"},
-]
-_UNITS: Final[dict[str, Unit]] = {"s": "ms", "ms": "ms", "bytes": "bytes"}
 
 
 class Series(NamedTuple):
@@ -149,69 +147,83 @@ def draw_series(
             key=f"job_metrics_{job['id']}",
             label_visibility="collapsed",
         )
-    for first in range(0, len(labels), CHARTS_PER_ROW):
-        columns = st.columns(CHARTS_PER_ROW, gap="medium")
-        for column, label in zip(columns, labels[first:], strict=False):
-            with column, st.container(key=f"small_chart_{label}", gap=None):
-                series = by_label[label]
-                _small_chart(console, job, series, codes or {})
-                if series.name not in ("", CPU, MEMORY) and not series.step:
-                    goal_button(console, job, series.name)
-
-
-def _small_chart(
-    console: Console, job: types.Job, series: Series, codes: Mapping[str, str]
-) -> None:
-    chart, runs = current_values_chart(job, series, console.zone_of(job))
-    unit = metric_unit(series.name)
-    latest, usual = (
-        format_metric(series.values[0]["value"], unit),
-        format_metric(series.median, unit),
-    )
-    step = f" &nbsp; :gray[{plain(series.step)}]" if series.step else ""
-    st.markdown(f"**{plain(series.title)}**{step}")
-    note = f" &nbsp;:gray[median {plain(usual)}]" if len(runs) > 1 else ""
-    if series.name in ("", MEMORY):  # other metrics can have trends of their own
-        digests = [codes.get(value["execution_id"], "") for value in series.values]
-        if effect := effect_of_code([value["value"] for value in series.values], digests):
-            note = f" &nbsp;{effect}"
-    st.markdown(f"### {plain(latest)}{note}", anchors=False)
-    if len(runs) == 1:  # there is no line to draw yet
+    shown = [by_label[label] for label in labels]
+    if not shown:
         return
-    figure = plot(chart, HEIGHT_PX)
-    figure["data"][0]["customdata"] = [[run] for run in runs]
-    figure["data"][0]["line"]["width"] = 1.5
-    figure["data"][0]["marker"]["size"] = [1] * (len(runs) - 1) + [6]
-    figure["layout"]["xaxis"] |= {"nticks": 4, "tickangle": 0, "tickformatstops": _TIME_TICKS}
-    figure["layout"]["yaxis"]["nticks"] = 3
-    mark_code_changes(figure, runs, codes)
-    alt = descriptions.report_chart(msgspec.to_builtins(chart))
-    if point := clicked_point(figure, key=f"job_metric_{series.step}_{series.title}", alt=alt):
-        console.go("execution", id=point["customdata"][0])
+    tiles = (_tile(job, series, console.zone_of(job), codes or {}) for series in shown)
+    per_row = 4 if len(shown) in (4, 7, 8) else 3  # no chart is left alone in its row
+    panel(parts.tiles(per_row, *tiles), key="job_charts")
+    if named := [one.name for one in shown if one.name not in ("", CPU, MEMORY) and not one.step]:
+        with st.container(horizontal=True):
+            for name in named:
+                goal_button(console, job, name)
 
 
-def current_values_chart(job: types.Job, series: Series, zone: str) -> tuple[Chart, list[str]]:
-    """Return a chart with one value for each period or fire time, and the run of each value."""
+def _tile(job: types.Job, series: Series, zone: str, codes: Mapping[str, str]) -> Element:
+    current, unit = current_values(job, series, zone), metric_unit(series.name)
+    latest = format_metric(series.values[0]["value"], unit)
+    if len(current) == 1:  # there is no line to draw yet
+        return parts.tile(series.title, series.step, latest, None, None)
+    times, runs = [*current], [value["execution_id"] for value in current.values()]
+    is_short = times[-1] - times[0] < timedelta(days=2) and any(at.time() != time() for at in times)
+    day = "%H:%M" if is_short else "%-d %b"
+    points = [
+        Point(
+            at.timestamp(),
+            value["value"],
+            f"{at:{day}}: {format_metric(value['value'], unit)}",
+            Link("execution", {"id": value["execution_id"]}),
+        )
+        for at, value in current.items()
+    ]
+    marks = code_marks([point.x for point in points], runs, codes)
+    effect = None
+    if marks and series.name in ("", MEMORY):  # other metrics can have trends of their own
+        digests = [codes.get(value["execution_id"], "") for value in series.values]
+        effect = effect_of_code([value["value"] for value in series.values], digests)
+    tone: parts.Tone = "info" if effect is None else "good" if effect < 0 else "warn"
+    if effect is None:
+        note = parts.toned(f"usually {format_metric(series.median, unit)}")
+    else:
+        note = parts.toned(f"{signed_percent(effect)} since {marks[-1].text}", tone)
+    chart = SmallChart(
+        points=points,
+        description=f"{series.title} of the latest {len(points)} runs, most recently {latest}",
+        height=HEIGHT_PX,
+        tone=tone,
+        changed_at=None if effect is None else marks[-1].at,
+        x_labels=[
+            Label(at.timestamp(), f"{at:{day}}")
+            for at in dict.fromkeys((times[0], times[len(times) // 2], times[-1]))
+        ],
+        y_labels=_value_labels(max((point.y for point in points), key=abs), unit),
+        marks=marks,
+    )
+    return parts.tile(series.title, series.step, latest, note, small_chart(chart))
+
+
+def _value_labels(extreme: float, unit: str) -> list[Label]:
+    """Return zero, and a round value that is not beyond the extreme one."""
+    if not extreme:
+        return [Label(0, "0")]
+    size, name = axis_unit(abs(extreme), unit)
+    tick = copysign(round_step(abs(extreme) / size / 2.5), extreme)
+    text = f"{tick / 1000:g}k" if 1e4 <= abs(tick) < 1e6 else format_number(tick)
+    text = f"{tick / 1e6:g}M" if abs(tick) >= 1e6 else text
+    return [Label(0, "0"), Label(tick * size, f"{text} {name}".strip())]
+
+
+def current_values(job: types.Job, series: Series, zone: str) -> dict[datetime, types.MetricValue]:
+    """Return the latest value for the start of each period, or for each fire time, oldest first."""
     values, covers = series.values[::-1], job.get("covers")
     if covers and Covers(covers).unit != "hour":
-        labels = [value["date"] for value in values]
+        times = [datetime.fromisoformat(value["date"]).replace(tzinfo=UTC) for value in values]
     else:
         dates = Dates(Covers.PREVIOUS_HOUR if covers else None, job["timezone"])
-        times = [_start_of(dates, value["scheduled_time"]) for value in values]
-        labels = [*map(chart_clock_for(times, zone).position, times)]
-    current = dict(zip(labels, values, strict=True))
-    unit = metric_unit(series.name)
-    factor = 1000 if unit == "s" else 1
-    chart = Chart(
-        title=series.title,
-        shape="line",
-        unit=_UNITS.get(unit, "exact"),
-        axis="time",
-        labels=(*current,),
-        series={series.title: tuple(factor * value["value"] for value in current.values())},
-        tones=("calm",),
-    )
-    return chart, [value["execution_id"] for value in current.values()]
+        starts = (_start_of(dates, value["scheduled_time"]) for value in values)
+        # With its offset fixed, the hour that a clock change repeats is a different key.
+        times = [datetime.fromisoformat(local_time(at, zone).isoformat()) for at in starts]
+    return dict(sorted(dict(zip(times, values, strict=True)).items()))
 
 
 def _start_of(dates: Dates, fire_time: str) -> str:

@@ -31,9 +31,10 @@ def _label(job: types.Job, metric: str) -> str:
         for key, label in BOUNDS.items()
         if key in entry
     )
+    name = plain(metric_title(metric)) if metric else "the duration"
     is_directed = entry.get("better") in ("higher", "lower")
     parts = [*bounds, *([f"{entry['better']} is better"] if is_directed else [])]
-    return f"Goal: {', '.join(parts)}" if parts else "Set goal"
+    return f"Goal for {name}: {', '.join(parts)}" if parts else f"Set a goal for {name}"
 
 
 def goal_button(console: Console, job: types.Job, metric: str) -> None:

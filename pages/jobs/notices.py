@@ -6,12 +6,10 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-import streamlit as st
-
 from app.client.errors import ApiError
+from app.console.panel import Element, parts
 from app.console.session import Console
 from app.console.table import Cell, Link, badge
-from app.console.widgets.format import plain
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,14 +23,15 @@ class Kind(NamedTuple):
     label: str
     color: str
     action: str
+    tone: parts.Tone
 
 
 KINDS: Final = {
-    "incident": Kind("incident", "orange", "Open the incident"),
-    "approval": Kind("approval", "blue", "Approve or reject"),
-    "review": Kind("approval", "blue", "Review the change"),
-    "anomaly": Kind("anomaly", "violet", "Open the anomaly"),
-    "recommendation": Kind("recommendation", "gray", "Open the recommendation"),
+    "incident": Kind("incident", "orange", "Open the incident", "bad"),
+    "approval": Kind("approval", "blue", "Approve or reject", "info"),
+    "review": Kind("approval", "blue", "Review the change", "info"),
+    "anomaly": Kind("anomaly", "violet", "Open the anomaly", "warn"),
+    "recommendation": Kind("recommendation", "gray", "Open the recommendation", "muted"),
 }
 
 
@@ -76,10 +75,9 @@ def job_notices(console: Console, job_ids: Sequence[str]) -> list[types.Notice]:
     return [notice for notice in distinct.values() if notice["kind"] != "review"]
 
 
-def show_notice(console: Console, notice: types.Notice, step: str = "") -> None:
-    """Show a notice of a job or its step on one line, with a link to its details."""
-    kind, link = KINDS[notice["kind"]], notice_link(notice)
-    text = plain(f"{step}: {notice['text']}" if step else notice["text"])
-    with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
-        st.markdown(f":{kind.color}-badge[{kind.label}] {text}", width="stretch")
-        console.link(kind.action, link.page, **link.params)
+def notice_line(notice: types.Notice, step: str = "") -> Element:
+    """Return a notice of a job or its step as one line, with a link to its details."""
+    kind = KINDS[notice["kind"]]
+    text = f"{step}: {notice['text']}" if step else notice["text"]
+    link = parts.link(notice_link(notice), kind.action)
+    return parts.line(kind.label.capitalize(), text, link, tone=kind.tone)

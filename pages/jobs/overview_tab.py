@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
 import streamlit as st
 
+from app.console.panel import Element, element, panel
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.format import ago, clock, display_now, plain
@@ -19,7 +21,7 @@ from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.job_facts import job_facts
 from pages.jobs.job_results import job_results
 from pages.jobs.metric_charts import STEPS_MAX, overview_charts
-from pages.jobs.notices import job_notices, show_notice
+from pages.jobs.notices import job_notices, notice_line
 from pages.jobs.prerequisites import blocking_prerequisite, show_prerequisite
 from pages.jobs.recent_runs import RecentRuns
 from pages.jobs.shown_job import ShownJob, selected_step_line
@@ -63,12 +65,20 @@ def _days(console: Console, shown: ShownJob, recent: RecentRuns) -> None:
     notices = job_notices(console, [shown.job["id"], *step_jobs])
     incidents = [notice for notice in notices if notice["kind"] == "incident"]
     incident = incidents[0] if len(incidents) == 1 else None
-    with st.container(gap="xsmall"):  # always drawn, so that a failure does not rebuild the grid
-        is_failing = failure_banner(console, shown.job, recent, incident)
-        for notice in notices:
-            if not (is_failing and notice is incident):
-                show_notice(console, notice, step_names.get(notice["job_id"], ""))
+    banner, is_failing = failure_banner(console, shown.job, recent, incident)
+    others = [notice for notice in notices if not (is_failing and notice is incident)]
+    urgent = [notice for notice in others if notice["kind"] in ("incident", "approval")]
+
+    def lines(listed: Sequence[types.Notice]) -> Element | None:
+        drawn = (notice_line(row, step_names.get(row["job_id"], "")) for row in listed)
+        return element("div", *drawn) if listed else None
+
+    with st.container():  # always drawn, so that a failure does not rebuild the grid
+        if banner or urgent:
+            panel(banner, lines(urgent), key="job_failure")
     day_grid(console, shown, recent)
+    if calm := lines([notice for notice in others if notice not in urgent]):
+        panel(calm, key="job_notices")
     if not recent.runs:
         st.caption("This job has not run yet.")
 

@@ -10,7 +10,7 @@ from app.client.errors import ApiError
 from app.client.run_summary import is_heartbeat_run
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import full_reason, localize_timestamps, plain, status_badge
+from app.console.widgets.format import clock, full_reason, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import show_file_problems
 from engine.core.errors import InvalidDocument
@@ -100,11 +100,12 @@ def _replay(console: Console, session: ReplaySession) -> None:
 
 def _header(console: Console, session: ReplaySession, position: types.ReplayState) -> None:
     run = position["execution"]
-    caption = f"replay of run {run['id']}"
     if session.file is not None:
-        caption += ", from a file"
-    elif "id" not in st.query_params:
-        caption = f"replay of the latest {'failed ' * (run['status'] == 'failed')}run, {run['id']}"
+        caption = f"replay of run {run['id']}, from a file"
+    elif "id" in st.query_params:
+        caption = f"replay of the run of {clock(run['scheduled_time'], console.zone)}"
+    else:
+        caption = f"replay of the latest {'failed ' * (run['status'] == 'failed')}run"
     with header(str(run["job_name"] or run["job_id"] or "Replay"), caption):
         if session.file is not None:
             return

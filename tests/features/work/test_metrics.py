@@ -2,7 +2,7 @@
 
 import re
 
-from pages.jobs.metric_charts import Series, current_values_chart
+from pages.jobs.metric_charts import Series, current_values
 from tests.kit.cluster import ROOT
 
 
@@ -21,11 +21,15 @@ async def load_twice(pipeline, **fields):
     return job, metric
 
 
+def values_of(current):
+    return tuple(value["value"] for value in current.values())
+
+
 async def test_a_period_has_the_value_of_its_latest_success(pipeline):
     job, metric = await load_twice(pipeline, covers="previous-day")
-    chart, _ = current_values_chart(job, Series("rows", metric["latest"]), "UTC")
-    assert chart.labels == ("2027-03-10", "2027-03-11", "2027-03-12")
-    assert (chart.series["rows"], metric["count"], metric["p50"]) == ((7, 7, 0), 3, 7)
+    current = current_values(job, Series("rows", metric["latest"]), "UTC")
+    assert [f"{day:%F}" for day in current] == ["2027-03-10", "2027-03-11", "2027-03-12"]
+    assert (values_of(current), metric["count"], metric["p50"]) == ((7, 7, 0), 3, 7)
     await pipeline.call(f"jobs/{job['id']}/trigger", {})
     assert pipeline.door.history.wait_for(pipeline.view.applied_index, 10)
     (metric,) = (await pipeline.call(f"jobs/{job['id']}/metrics"))["metrics"]
@@ -34,9 +38,9 @@ async def test_a_period_has_the_value_of_its_latest_success(pipeline):
 
 async def test_other_jobs_list_every_run_and_chart_the_current_values(pipeline):
     job, metric = await load_twice(pipeline)
-    chart, _ = current_values_chart(job, Series("rows", metric["latest"]), "UTC")
-    assert [label[8:16] for label in chart.labels] == ["11 02:00", "12 02:00", "13 02:00"]
-    assert (chart.series["rows"], metric["count"]) == ((7, 7, 0), 5)
+    current = current_values(job, Series("rows", metric["latest"]), "UTC")
+    assert [f"{time:%d %H:%M}" for time in current] == ["11 02:00", "12 02:00", "13 02:00"]
+    assert (values_of(current), metric["count"]) == ((7, 7, 0), 5)
 
 
 async def test_the_manuals_query_returns_each_days_current_value(pipeline):
