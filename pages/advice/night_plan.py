@@ -1,216 +1,159 @@
-"""The view that plans the start times of a night, and applies the plan."""
+"""Shows the plan of the night's start times, and applies it."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from datetime import datetime
 from functools import partial
-from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 from zoneinfo import ZoneInfo
 
 import streamlit as st
 
-from analytics.charts.night_figure import night_figure
-from app.console.session import Console
-from app.console.table import Column, Link, table, text
+from app.client.errors import ApiError
+from app.console.panel import Content, Element, element, panel
+from app.console.panel.parts import answer, columns, link, row, section, toned
+from app.console.session import Console, show_error
+from app.console.table import Link
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.explore import explore
-from app.console.widgets.format import plain
-from app.console.widgets.layout import confirm_button, section
-from app.features.advice.plan_calls import (
-    DEPENDENCY_EFFECT,
-    MEASURES,
-    add_dependencies,
-    comparison,
-    git_patch,
-    midnight_notice,
-    request_plan,
-    reversal_warning,
-    start_change,
-)
+from app.console.widgets.layout import confirm_button
+from app.features.advice.plan_calls import midnight_notice, request_plan, reversal_warning
 from engine.core.english import counted
-from pages.advice.balancing import flash_result, undoable_batches
+from pages.advice.balancing import applied_plans, flash_result
+from pages.advice.night_picture import night_picture
+from pages.advice.plan_details import plan_details, plan_warnings
+from pages.advice.plan_options import plan_fields, toggle_kept
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-_PLANNED: Final = "night_plan"
-"""Session key of the latest request with its plan, which takes seconds to make."""
+MACHINE, DETAILS = "plan_machine", "plan_details"
+MACHINES_MAX: Final = 8
+APPLY: Final = "Apply the plan"
+_UNITS: Final = {"jobs": "", "cpu": " cores", "memory": " GiB"}
 
 
-def night_plan(console: Console) -> None:
-    """Show the form, the plan, and the plans that were applied."""
-    fields, is_submitted = _form(console)
-    if is_submitted:
-        with st.spinner("Planning, which takes up to half a minute"):
-            st.session_state[_PLANNED] = (
-                fields,
-                console.attempt(partial(request_plan, console.client, **fields)),
-            )
-    planned_for, plan = st.session_state.get(_PLANNED, (None, None))
-    if plan and planned_for == fields:
-        _picture(console, plan, MEASURES[fields["measure"]])
-        _reversed_pairs(console, plan)
-        _moves(console, plan)
-        _offered_dependencies(console, plan)
-    undoable_batches(console, console.client.balance.read(namespace=console.namespace or None))
-
-
-def _form(console: Console) -> tuple[dict[str, Any], bool]:
-    listed = console.client.jobs.list(namespace=console.namespace or None, limit=1_000).first()
-    names = sorted(f"{job['namespace']}/{job['name']}" for job in listed["jobs"])
-    tags = [tag["name"] for tag in console.client.list_groups()["tags"]]
-    with st.form("night", border=False):
-        first, second = (
-            st.container(horizontal=True, vertical_alignment="bottom") for _ in range(2)
-        )
-        fields = {
-            "namespace": console.namespace,
-            "jobs": first.multiselect(
-                "Jobs", names, placeholder="All jobs", accept_new_options=True
-            ),
-            "tag": first.selectbox("Tag", tags, None, placeholder="any", width=170) or "",
-            "pinned": first.multiselect(
-                "Pinned jobs", names, placeholder="None", accept_new_options=True
-            ),
-            "hours": second.text_input(
-                "Start between",
-                placeholder="Each job's window",
-                help="Such as 01:00-05:00, in each job's time zone",
-                width=170,
-            ).strip(),
-            "finish_by": second.text_input(
-                "Finish by", placeholder="Any time", help="Such as 06:00", width=110
-            ).strip(),
-            "measure": second.selectbox(
-                "Load", MEASURES, format_func=MEASURES.__getitem__, width=170
-            ),
-            "peak": second.number_input(
-                "Peak",
-                0.1,
-                value=None,
-                placeholder="The lowest",
-                help="With a peak, the plan finishes as early as that allows.",
-                width=170,
-            ),
-            "include_disabled": second.checkbox(
-                "Include disabled jobs", "schedules_off" in st.query_params
-            ),
-            "reorder": second.checkbox(
-                "Allow another order",
-                help="Otherwise, a job that now ends before another one starts still does.",
-            ),
-        }
-        if not fields["finish_by"]:  # an older node refuses the field
-            del fields["finish_by"]
-        return fields, second.form_submit_button("Plan", type="primary")
-
-
-def _picture(console: Console, plan: types.PlannedNight, unit: str) -> None:
-    if plan["why"]:
-        (st.info if plan["is_feasible"] else st.error)(plain(plan["why"]))
-    with st.container(horizontal=True):
-        for title, before, after in comparison(plan, ZoneInfo(console.zone)):
-            st.metric(plain(title), f"{before} → {after}", border=True, width="content")
-    peaks, runs = plan["before"]["peaks"], plan["before"]["runs"]
-    if machines := sorted(
-        peaks.keys() & {run["machine"] for run in runs}, key=lambda name: -peaks[name]
-    ):
-        with section(
-            "The busiest night", f"with recent durations · times in {console.zone}", key="night"
-        ):
-            machine = st.selectbox("Machine or target", machines) if machines[1:] else machines[0]
-            old, new = (
-                [run for run in side if run["machine"] == machine]
-                for side in (runs, plan["after"]["runs"])
-            )
-            alt = f"The runs on {machine} before and after the moves. The table lists the moves."
-            explore(night_figure(old, new, unit, console.zone), key="night_chart", alt=alt)
-    for reason, names in plan["notes"].items():
-        with st.expander(f"{reason}: {counted(len(names), 'job')}"):
-            st.markdown(plain(", ".join(names)))
-
-
-def _reversed_pairs(console: Console, plan: types.PlannedNight) -> None:
-    if not (warning := reversal_warning(plan)):
+def night_plan(console: Console, button_place: Any) -> None:
+    """Show the plan for the URL's options, and put the button that applies it into a container."""
+    fields = plan_fields()
+    try:
+        with st.spinner("Planning the night"):
+            plan, counts_disabled = _plan(console, fields)
+    except ApiError as error:
+        if _is_about_selection(error) and not fields:
+            advice = "A plan covers 1 to 5,000 jobs. Choose a namespace, or a tag in the options."
+            panel(answer("There is no plan for all of these jobs.", advice), key="night")
+        else:
+            show_error(error)
+        applied_plans(console)
         return
-    st.warning(warning, icon=":material/swap_vert:")
-    columns: list[Column[types.ReversedPair]] = [
-        Column("Job", itemgetter("job")),
-        Column("No longer starts after", itemgetter("after")),
-    ]
-    table(
-        console,
-        plan["reversed"],
-        columns,
-        key="reversed",
-        noun="pair",
-        identify=lambda pair: (f"{pair['job']} {pair['after']}", pair["job"]),
-        page_size=10,
+    with button_place:
+        _apply_button(console, plan)
+    machines = _machines(plan)
+    machine = st.query_params.get(MACHINE, "")
+    machine = machine if machine in machines else next(iter(machines), "")
+    notes = [plan["why"] if _move_count(plan) else "", midnight_notice(plan)]
+    notes += ["All jobs are disabled, so the plan treats them as enabled."] * counts_disabled
+    panel(
+        answer(*_sentences(plan, machine, console.zone)),
+        element("p.muted", " ".join(filter(None, notes))) if any(notes) else None,
+        _picture(console, plan, machine, fields.get("pinned", [])) if machine else None,
+        row(toned("Also on"), *_machine_links(machines, machine)) if machines[1:] else None,
+        key="night",
+    )
+    plan_warnings(console, plan)
+    applied_plans(console)
+    if st.query_params.get(DETAILS):
+        plan_details(console, plan)
+
+
+def _plan(console: Console, fields: dict[str, Any]) -> tuple[types.PlannedNight, bool]:
+    """Return the plan, and whether it includes the disabled jobs because there are no others."""
+    request = partial(request_plan, console.client, namespace=console.namespace, allow_cached=True)
+    try:
+        return request(**fields), False
+    except ApiError as error:
+        if not _is_about_selection(error):
+            raise
+    return request(**fields | {"include_disabled": True}), True
+
+
+def _is_about_selection(error: ApiError) -> bool:
+    return any(detail.get("field") == "jobs" for detail in error.details)
+
+
+def _move_count(plan: types.PlannedNight) -> int:
+    return len(plan["moves"]) + len(plan["git_moves"])
+
+
+def _machines(plan: types.PlannedNight) -> list[str]:
+    """Return the machines whose runs move, the largest gain first, or else the busiest one."""
+    before, after = plan["before"], plan["after"]
+    machines = sorted(
+        before["peaks"].keys() & {run["machine"] for run in before["runs"]},
+        key=lambda name: (
+            after["peaks"][name] - before["peaks"][name],
+            -before["peaks"][name],
+            name,
+        ),
+    )
+    present = {(run["job"], run["start"]) for run in before["runs"]}
+    changed = {run["machine"] for run in after["runs"] if (run["job"], run["start"]) not in present}
+    return [name for name in machines if name in changed][:MACHINES_MAX] or machines[:1]
+
+
+def _machine_links(machines: list[str], shown: str) -> Iterator[Element]:
+    return (link(Link("", {MACHINE: name}), name) for name in machines if name != shown)
+
+
+def _sentences(plan: types.PlannedNight, machine: str, zone: str) -> tuple[str, str]:
+    """Return what the plan gains, and what that costs."""
+    old, new = (side["peaks"].get(machine, 0) for side in (plan["before"], plan["after"]))
+    unit = _UNITS[plan["measure"]]
+    if not plan["is_feasible"]:
+        return "No plan meets these limits.", "" if _move_count(plan) else plan["why"]
+    if not _move_count(plan):
+        peak = f"{old:.3g}{unit}" if unit else counted(round(old), "job")
+        return f"The peak is {peak} at once." if machine else "Nothing needs to move.", plan["why"]
+    change = f"{'lowers' if new < old else 'raises'} the peak from {old:.3g} to {new:.3g}{unit}"
+    effect = f"keeps the peak at {old:.3g}{unit}" if new == old else change
+    costs = ["some change their order" if reversal_warning(plan) else "every job keeps its order"]
+    if plan["before"]["end"]:
+        was, will = (
+            f"{datetime.fromisoformat(side['end']).astimezone(ZoneInfo(zone)):%H:%M}"
+            for side in (plan["before"], plan["after"])
+        )
+        ends = f"still end at {was}" if was == will else f"end at {will} instead of {was}"
+        costs.insert(0, f"they {ends}")
+    cost = ", and ".join(costs)
+    return f"Moving {counted(_move_count(plan), 'job')} {effect}.", f"{cost[0].upper()}{cost[1:]}."
+
+
+def _picture(console: Console, plan: types.PlannedNight, machine: str, kept: list[str]) -> Content:
+    picture = night_picture(plan, machine, console.zone, kept)
+    is_open = bool(st.query_params.get(DETAILS))
+    label = "Hide details" if is_open else "Show details"
+    details = link(Link("", {DETAILS: "" if is_open else "true"}), label)
+    if not (_move_count(plan) or kept):
+        return section("Now", f"on {machine}", picture.now(), more=details)
+    planned = picture.planned(kept, partial(toggle_kept, kept))
+    return columns(
+        "even",
+        section("Now", f"on {machine}", picture.now()),
+        section("Planned", "click a job to keep its time", planned, more=details),
     )
 
 
-def _moves(console: Console, plan: types.PlannedNight) -> None:
-    if plan["git_moves"]:
-        st.caption("The plan needs these fields in Git. Do not merge between old and new times.")
-        st.code(git_patch(plan), language="yaml")
-    if not (moves := plan["moves"]):
+def _apply_button(console: Console, plan: types.PlannedNight) -> None:
+    moves = plan["moves"]
+    namespaces = {move["job"].partition("/")[0] for move in moves}
+    if not (moves and all(console.may("job:update", name) for name in namespaces)):
         return
-    if all(console.may("job:update", move["job"].partition("/")[0]) for move in moves):
-        effect = "No run is repeated or skipped. You can undo all of these changes together."
-        confirm_button(
-            f"Move {counted(len(moves), 'job')}",
-            subject_key("night", moves),
-            " ".join(filter(None, (reversal_warning(plan), midnight_notice(plan), effect))),
-            partial(_apply, console, moves),
-        )
-    columns: list[Column[types.NightMove]] = [
-        Column("Job", lambda move: text(move["job"], Link("job", {"id": move["job"]}))),
-        Column("Start", start_change),
-        Column("Schedule", itemgetter("current"), is_minor=True),
-        Column("New schedule", itemgetter("schedule")),
-        *([Column("Covers", _new_covers)] if midnight_notice(plan) else []),
-        Column("Time zone", itemgetter("timezone"), is_minor=True),
-        Column("Window left", itemgetter("window"), is_minor=True),
-    ]
-    table(
-        console,
-        moves,
-        columns,
-        key="moves",
-        noun="job",
-        identify=itemgetter("job", "job"),
-        page_size=20,
-    )
-
-
-def _new_covers(move: types.NightMove) -> str:
-    return move.get("covers", "")
-
-
-def _offered_dependencies(console: Console, plan: types.PlannedNight) -> None:
-    offers = {
-        f"{offer['job']} after {offer['after']}": offer
-        for offer in plan.get("dependencies", ())
-        if console.may("job:update", offer["job"].partition("/")[0])
-    }
-    if not offers:
-        return
-    with section("Observed order", "Only their start times keep these jobs in order.", key="order"):
-        labels = st.multiselect("Dependencies to add", offers, default=[*offers])
-        if chosen := [offers[label] for label in labels]:
-            confirm_button(
-                f"Add dependencies to {counted(len(chosen), 'job')}",
-                subject_key("dependencies", chosen),
-                DEPENDENCY_EFFECT,
-                partial(_add_dependencies, console, chosen),
-            )
-
-
-def _add_dependencies(console: Console, offers: list[types.OfferedDependency]) -> None:
-    if count := console.attempt(partial(add_dependencies, console.client, offers)):
-        del st.session_state[_PLANNED]
-        console.flash(f"Added a dependency to {counted(count, 'job')}. Plan again to use them.")
-        st.rerun()
+    key = subject_key("night", moves)
+    if warning := reversal_warning(plan):
+        confirm_button(APPLY, key, warning, partial(_apply, console, moves))
+    elif st.button(APPLY, type="primary", key=key):
+        _apply(console, moves)
 
 
 def _apply(console: Console, moves: list[types.NightMove]) -> None:
@@ -219,5 +162,4 @@ def _apply(console: Console, moves: list[types.NightMove]) -> None:
         lambda key: console.client.night.apply({"moves": moves}, idempotency_key=key),
     )
     if done is not None:
-        del st.session_state[_PLANNED]
         flash_result(console, done, "moved")

@@ -1,18 +1,27 @@
-"""Console page for recommendations: the ranked list, one job's analysis and the night's plan."""
+"""Console page with the plan of the night, and the recommendations for single jobs."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.page import Page
-from app.console.session import Console, show_error
+from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header, section
-from pages.advice.cards import applied_card, recommendation_card, trial_button
+from app.console.widgets.layout import empty_state, first_job, header, more_menu, section
+from pages.advice.actions import trial_form
+from pages.advice.cards import applied_card, recommendation_card
 from pages.advice.night_plan import night_plan
+from pages.advice.plan_options import (
+    finish_by_control,
+    job_names,
+    options_dialog,
+    plan_fields,
+    reset_fields,
+)
 from pages.advice.ranked_list import ranked_list
 from pages.jobs.canaries import canary_card
 
@@ -22,76 +31,71 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Schedules", ":material/schedule:", 0, "Schedules", keywords="smart recommendations plan"
 )
-VIEWS = ["All jobs", "Plan the night"]
-JOBS_MAX = 1000
 
 
 def render(console: Console) -> None:
-    with header("Recommendations"):
-        selector = st.container(width=320)
     if ref := st.query_params.get("job", ""):
         _job_advice(console, ref)
-    elif _selected_view() == VIEWS[1]:
-        night_plan(console)
-        return
+    elif console.client.jobs.list(namespace=console.namespace or None, limit=1).first()["total"]:
+        _all_jobs(console)
     else:
-        ranked_list(console)
-    with selector:  # drawn last, so that listing the jobs does not delay the recommendations
-        _job_selector(console, ref)
+        with header("Schedules"):
+            pass
+        first_job(console)
+        console.link("Import history to get recommendations at once", "import_history")
 
 
-def _selected_view() -> str | None:
-    # It is not bound to the URL, which would drop the name that earlier releases gave the view.
-    is_plan = st.query_params.get("schedules_view", VIEWS[0]) != VIEWS[0]
-    st.session_state["schedules_tab"] = VIEWS[is_plan]
-    return st.segmented_control(
-        "View",
-        VIEWS,
-        key="schedules_tab",
-        on_change=lambda: st.query_params.update(schedules_view=st.session_state["schedules_tab"]),
-        required=True,
-        label_visibility="collapsed",
-    )
+def _all_jobs(console: Console) -> None:
+    fields = plan_fields()
+    menu: dict[str, Callable[[], object]] = {
+        "Change the plan's options": partial(options_dialog, console),
+        **({"Reset the plan's options": reset_fields} if fields else {}),
+        "Analyze one job": partial(_job_dialog, console),
+    }
+    with header("Schedules", f"the week's busiest night · {console.shared_axis_zone_caption()}"):
+        finish_by_control(fields.get("finish_by", ""))
+        button_place = st.container(width="content")
+        more_menu(menu, key="schedules")
+    plan_place, list_place = st.container(), st.container()
+    # A plan can take seconds, so the list comes first, unless it would take even longer.
+    with list_place:
+        if ranking := _ranking(console):
+            ranked_list(console, ranking)
+    with plan_place:
+        night_plan(console, button_place)
+    while not ranking:
+        with list_place:
+            if ranking := _ranking(console):
+                ranked_list(console, ranking)
 
 
-def _job_selector(console: Console, ref: str) -> None:
-    """Show the selector that opens the analysis of one job. A name can also be typed."""
-    jobs = console.client.jobs.list(
-        namespace=console.namespace or None, limit=JOBS_MAX, sort="name"
-    ).first()["jobs"]
-    names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in jobs}
-    options = list(names.values())
-    current = names.get(ref, ref)
-    key = f"schedules_job_{ref}"
-    st.selectbox(
-        "Job",
-        options,
-        options.index(current) if current in options else None,
-        key=key,
-        placeholder="Analyze one job",
-        label_visibility="collapsed",
-        accept_new_options=len(jobs) == JOBS_MAX,
-        on_change=lambda: st.query_params.update(job=st.session_state[key] or ""),
-    )
+def _ranking(console: Console) -> types.RankedRecommendations | None:
+    """Return the recommendations, or None if the node's first analysis outlasts the request."""
+    with st.spinner("Analyzing the run history, which takes minutes with thousands of jobs"):
+        namespace = console.namespace or None
+        ranking = console.client.list_recommendations(namespace=namespace, all_parts=True)
+    return ranking if ranking["recommendations"] or not ranking["truncated"] else None
+
+
+@st.dialog("Analyze one job")
+def _job_dialog(console: Console) -> None:
+    if ref := st.selectbox("Job", job_names(console), None, accept_new_options=True):
+        console.go("schedules", job=ref)
 
 
 def _job_advice(console: Console, ref: str) -> None:
-    links = st.container(horizontal=True, vertical_alignment="center")
-    if links.button("All recommendations", icon=":material/arrow_back:"):
-        console.go("schedules")
-    try:
-        job = console.client.jobs.read(ref)
-        advice = console.client.jobs.recommendations(job["id"])
-    except ApiError as error:
-        show_error(error)
-        return
-    if links.button("Open job", icon=":material/work:"):
-        console.go("job", id=job["id"])
+    job = console.client.jobs.read(ref)
+    with header(
+        job["name"], job["namespace"], parent=("Schedules", partial(console.go, "schedules"))
+    ):
+        if st.button("Open job"):
+            console.go("job", id=job["id"])
+    advice = console.client.jobs.recommendations(job["id"])
     canary_card(console, job)
     if advice["applied"]:
         applied_card(console, advice["applied"])
     for row in advice["recommendations"]:
-        recommendation_card(console, row, has_details=False)
+        recommendation_card(console, row)
     if not advice["enough"] and not job.get("follows_upstream"):  # more data would change nothing
         empty_state("Not enough data", plain(advice["why"]), key="no_data")
     elif not advice["suggested_schedule"]:
@@ -107,4 +111,5 @@ def _unchanged_schedule(console: Console, job: types.Job, advice: types.Recommen
         st.caption(plain(f"No change is suggested: {advice['why']}."))
         may_try = advice.get("allows_trial", True) and not job.get("canary")
         if may_try and console.may("job:update", job["namespace"]):
-            trial_button(console, job["id"], job["version"], job["schedule"], "Try another time")
+            with st.popover("Try another time"):
+                trial_form(console, job["id"], job["version"], job["schedule"])

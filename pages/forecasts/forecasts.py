@@ -15,6 +15,8 @@ from analytics.charts import figures
 from analytics.charts.model_charts import calibration_chart, forecast_chart, load_chart
 from app.client.errors import ApiError
 from app.console.page import Page
+from app.console.panel import panel
+from app.console.panel.parts import answer
 from app.console.session import Console, show_error
 from app.console.table import (
     Column,
@@ -29,7 +31,7 @@ from app.console.table import (
 from app.console.widgets import descriptions
 from app.console.widgets.explore import draw_chart, explore
 from app.console.widgets.format import clock, percent, plain
-from app.console.widgets.layout import empty_state, header, offer_history, section
+from app.console.widgets.layout import empty_state, header, more_menu, offer_history, section
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
@@ -72,21 +74,23 @@ NOTES_SHOWN: Final = 5
 
 
 def render(console: Console) -> None:
-    with header("Forecasts", console.times):
-        if console.may("model:create") and st.button(
-            "Train now",
-            icon=":material/model_training:",
-            help="Retrain the forecast models now, on the leader",
-        ):
-            _train(console, st.query_params.get("job"))
+    job = st.query_params.get("job", "")
+    back = ("Forecasts", partial(console.go, "forecasts")) if job else None
+    forecast = console.client.jobs.forecast(job, horizon="48h") if job else None
+    with header(forecast["job_name"] if forecast else "Forecasts", console.times, parent=back):
+        tag, deadline = ("", "") if forecast else _batch_controls()
+        if forecast and st.button("Open job", key="forecast_job"):
+            console.go("job", id=forecast["job_id"])
+        if console.may("model:create"):
+            more_menu({"Train now": partial(_train, console, job)}, key="forecasts")
     models = console.client.models.list(limit=1000).first()
     if models["training"]:
         since = clock(models["training"][0]["requested_at"], console.zone)
         st.info(f"Training has been in progress since {since}.", icon=":material/hourglass_top:")
-    if job := st.query_params.get("job", ""):
-        _job(console, job)
+    if forecast:
+        _job(console, forecast)
     else:
-        _batch(console)
+        _batch(console, tag, deadline)
         _load(console)
         _risks(console)
     listed_models = [
@@ -115,7 +119,8 @@ def _train(console: Console, job: str | None) -> None:
 
 
 def _load(console: Console) -> None:
-    with st.container(horizontal=True, vertical_alignment="bottom"):
+    with st.container(horizontal=True, vertical_alignment="center", key="beside_load"):
+        title = st.container()
         measure = st.segmented_control(
             "Load",
             list(MEASURES),
@@ -123,6 +128,7 @@ def _load(console: Console) -> None:
             key="forecast_measure",
             bind="query-params",
             required=True,
+            label_visibility="collapsed",
         )
         horizon = st.segmented_control(
             "Horizon",
@@ -131,6 +137,7 @@ def _load(console: Console) -> None:
             key="forecast_horizon",
             bind="query-params",
             required=True,
+            label_visibility="collapsed",
         )
     forecast = console.client.forecasts.load(horizon=horizon)
     selected = next(
@@ -138,11 +145,10 @@ def _load(console: Console) -> None:
     )
     young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
     jobs = counted(forecast["jobs"], "job") + (" in all namespaces" if console.namespace else "")
-    caption = f"{selected['unit']} · {jobs}{young} · {console.shared_axis_zone_caption()}"
-    with section("Load forecast", caption, key="load"):
-        _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
-        if selected["points"]:
-            _links(console, measure.replace(" ", "_"))
+    title.markdown(f"**Load forecast** &nbsp; :gray[{selected['unit']} · {jobs}{young}]")
+    _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
+    if selected["points"]:
+        _links(console, measure.replace(" ", "_"))
     fetch = partial(console.client.forecasts.load_accuracy, kind=MEASURES[measure])
     past_forecasts(fetch, console.zone, selected["unit"])
 
@@ -172,7 +178,7 @@ def _no_forecast_notice(model_card: types.ModelCard | None) -> None:
     reason = (
         model_card["why"]
         if model_card
-        else "no model has been trained; press Train now to request one"
+        else "no model has been trained; choose Train now in the menu to request one"
     )
     detail = reason.removeprefix("not enough data: ")
     st.caption(f":material/hourglass_empty: No forecast yet: {plain(detail)}.")
@@ -193,19 +199,21 @@ def tonight(now: datetime) -> tuple[datetime, datetime]:
     return evening, evening.replace(hour=MORNING) + timedelta(days=1)
 
 
-def _batch(console: Console) -> None:
+def _batch_controls() -> tuple[str, str]:
+    """Show the tag that selects the batch's jobs, and its deadline. Return both."""
+    tag, deadline = (st.query_params.get(name, "") for name in ("batch_tag", "batch_by"))
+    with st.popover(plain(f"{tag or 'All jobs'} by {deadline or 'any time'}"), key="batch"):
+        return (
+            st.text_input("Tag", key="batch_tag", bind="query-params", placeholder="team:data"),
+            st.text_input("Deadline", key="batch_by", bind="query-params", placeholder="06:00"),
+        )
+
+
+def _batch(console: Console, tag: str, deadline: str) -> None:
     # the viewer's clock, to determine what "tonight" means
     now = datetime.now(ZoneInfo(console.zone))  # noqa: TID251
     begin, end = tonight(now)
-    caption = f"runs scheduled from {begin:%H:%M} to {end:%H:%M} in {console.zone}"
-    with section("Tonight's batch", caption, key="batch"):
-        with st.container(horizontal=True, vertical_alignment="bottom"):
-            tag = st.text_input(
-                "Tag", key="batch_tag", bind="query-params", placeholder="team:data", width=180
-            )
-            deadline = st.text_input(
-                "Deadline", key="batch_by", bind="query-params", placeholder="06:00", width=100
-            )
+    with st.container(gap="xsmall", key="section_batch"):
         forecast_batch = partial(
             console.client.forecasts.batch,
             tag=[tag] if tag else None,
@@ -242,27 +250,29 @@ def _deadline(text: str, begin: datetime) -> str | None:
     return (due if due > begin else due + timedelta(days=1)).isoformat()
 
 
-def _finish_metrics(forecast: types.BatchForecast, zone: str) -> None:
+def _finish_sentences(forecast: types.BatchForecast, zone: str) -> tuple[str, str]:
+    """Return when the batch ends, and how certain that is."""
+    if forecast["p50"] is None:
+        why = forecast["why"]
+        return "Tonight's batch has no forecast.", f"{why[0].upper()}{why[1:]}."
+    median, late, due = (
+        f"{datetime.fromisoformat(at).astimezone(ZoneInfo(zone)):%H:%M}" if at else ""
+        for at in (forecast["p50"], forecast["p90"], forecast["by"])
+    )
     decider, share = forecast["deciders"][0], forecast["by_share"]
-    has_finished = forecast.get("finished", False)
-    with st.container(horizontal=True):
-        st.metric(
-            "Finished at" if has_finished else "Median end", clock(forecast["p50"], zone)[11:]
-        )
-        if not has_finished:
-            st.metric("90th percentile", clock(forecast["p90"], zone)[11:])
-        if share is not None:
-            verdict = ("Yes" if share else "No") if has_finished else percent(share)
-            st.metric(f"Finished by {clock(forecast['by'], zone)[11:16]}", verdict)
-        often = "" if has_finished else f", on {percent(decider['share'])} of nights"
-        st.metric(f"Last to finish{often}", decider["job_name"] or decider["job_id"])
+    last = decider["job_name"] or decider["job_id"]
+    if forecast.get("finished", False):
+        verdict = "" if share is None else f", {'in time for' if share else 'after'} {due}"
+        return f"Tonight's batch ended at {median}{verdict}.", f"The last job was {last}."
+    chance = f"by {late} on 90%" if share is None else f"by {due} on {percent(share)}"
+    return (
+        f"Tonight's batch should end at {median}.",
+        f"It ends {chance} of nights, and {last} is last on {percent(decider['share'])}.",
+    )
 
 
 def _finish(console: Console, forecast: types.BatchForecast) -> None:
-    if forecast["p50"] is None:
-        st.caption(plain(f"{forecast['why'][0].upper()}{forecast['why'][1:]}."))
-    else:
-        _finish_metrics(forecast, console.zone)
+    panel(answer(*_finish_sentences(forecast, console.zone)), key="batch_end")
     if warnings := forecast.get("warnings"):
         listed = " ".join(f"{job['job_name']} {job['summary']}." for job in warnings[:NOTES_SHOWN])
         hidden = len(warnings) - NOTES_SHOWN
@@ -284,9 +294,8 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
         if forecast["unknown"]
         else ""
     )
-    st.caption(
-        plain(f"{counted(forecast['jobs'], 'job')}: {forecast['why']}.{runners_up_text}{unknown}")
-    )
+    jobs = f"{counted(forecast['jobs'], 'job')} from {EVENING}:00 to {MORNING:02}:00"
+    st.caption(plain(f"{jobs}: {forecast['why']}.{runners_up_text}{unknown}"))
     if shifts := forecast.get("level_shifts"):
         listed = "; ".join(f"{job['job_name']}: {job['summary']}" for job in shifts[:NOTES_SHOWN])
         more = f", and {len(shifts) - NOTES_SHOWN} more" if len(shifts) > NOTES_SHOWN else ""
@@ -377,15 +386,8 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
             st.caption("Each dot is a group of runs. Those on the line were predicted accurately.")
 
 
-def _job(console: Console, identity: str) -> None:
-    forecast = console.client.jobs.forecast(identity, horizon="48h")
-    with st.container(horizontal=True, vertical_alignment="center"):
-        name = f"**{plain(forecast['job_name'])}** :gray[{plain(forecast['namespace'])}]"
-        st.markdown(name, width="stretch")
-        if st.button("All forecasts", icon=":material/arrow_back:"):
-            console.go("forecasts")
-        if st.button("Open job", icon=":material/work:", key="forecast_job"):
-            console.go("job", id=forecast["job_id"])
+def _job(console: Console, forecast: types.JobForecast) -> None:
+    identity = forecast["job_id"]
     zone, times = console.zone_of(forecast), console.times_of(forecast)
     with section("Duration forecast", f"48 hours · {times}", key="durations"):
         if forecast["runs"] and forecast["duration_card"]:

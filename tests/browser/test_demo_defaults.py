@@ -17,7 +17,7 @@ from playwright.sync_api import Locator, Page, expect
 from analytics.demo import facts
 from app.console.navigation import MENU
 from tests.kit.cluster import ROOT, Node, wait_for
-from tests.kit.console import THEMES, idle
+from tests.kit.console import THEMES, choose_in_menu, idle
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
@@ -128,25 +128,22 @@ def check_explore(visitor: Visitor) -> None:
 
 
 def check_recommendations(visitor: Visitor) -> None:
-    visitor.open("Recommendations", "page_tabs")
-    expect(visitor.main).to_contain_text("Spread out start times")
-    listed = names_in(visitor.main)
+    visitor.open("Schedules")
+    rows = visitor.main.locator(".st-key-recommendations .items")
+    expect(rows).to_be_visible()
+    listed = names_in(rows)
     assert listed >= ADVISED
     assert listed.isdisjoint(steady_jobs())
 
 
 def check_plan(visitor: Visitor) -> None:
-    visitor.press("Plan the night", "link")
-    visitor.main.get_by_role("button", name="Plan", exact=True).click()
-    peak = visitor.main.get_by_test_id("stMetricValue").first
-    before, after = map(int, peak.inner_text().split("→"))
+    sentence = visitor.main.locator(".answer").inner_text()
+    count, before, after = map(int, re.findall(r"\d+", sentence)[:3])
     assert len(EXPORTS) <= before <= len(EXPORTS) + 4  # with the jobs of every full hour
     assert after < len(EXPORTS)  # the orders that arrive together while loading are load too
-    moves = visitor.main.get_by_role("table")
-    expect(moves).to_contain_text("export-")
-    moved = {name for name in names_in(moves) if not name.startswith("demo-")}
+    moved = {*visitor.main.locator(".lane:has(i.moved) .name").all_inner_texts()}
     assert moved <= EXPORTS
-    assert len(moved) >= before - after
+    assert len(moved) == count >= before - after
     visitor.check("Plan the night")
 
 
@@ -183,6 +180,6 @@ def check_capacity(visitor: Visitor) -> None:
 
 def check_forecasts(visitor: Visitor) -> None:
     visitor.open("Forecasts", "page_tabs")
-    visitor.press("Train now")
+    choose_in_menu(visitor.page, "Train now")
     expect(visitor.main).to_contain_text(re.compile("Training has been in progress|held-out"))
     visitor.check("Forecasts")

@@ -139,12 +139,12 @@ def test_run_a_shell_command(user: User) -> None:
 def test_get_an_email_when_a_job_fails(user: User, node: Node) -> None:
     with mailbox() as box:
         with user.task(clicks=2) as page:
-            user.click("link", "Alerts")
+            user.click("link", "Get notified when a job fails")
             user.type("Recipients ∗", "ops@example.com")
             user.type("SMTP server ∗", "127.0.0.1")
             user.type("Port", str(box.port))
             user.click("button", re.compile("^Save$"))
-            expect(page.get_by_text("Get notified when a job fails")).to_be_hidden()
+            expect(page.get_by_role("button", name="Send test", exact=False).first).to_be_visible()
         failing = job("upload", f"{node.url}/echo?status=507", schedule="@yearly")
         node.request("POST", "/api/v1/jobs", json=failing | {"retry_policy": {"max_attempts": 1}})
         run(node, "upload")
@@ -394,9 +394,8 @@ def test_find_the_slowest_hour_and_whether_it_also_fails(user: User) -> None:
 def test_accept_a_schedule_recommendation(user: User, node: Node) -> None:
     before = get(node, "jobs/demo-data/report-build")["schedule"]
     with user.task(clicks=5) as page:
-        user.click("link", "Insights")
-        user.click("link", "Recommendations")
-        row = page.locator("[class*=st-key-section_recommendation_]", has_text="report-build")
+        user.click("link", "Schedules")
+        row = page.locator(".item", has_text="report-build")
         user.click_on(row.get_by_role("button", name="Apply"))
         expect(page.get_by_text("Recommendation applied")).to_be_visible()
     assert get(node, "jobs/demo-data/report-build")["schedule"] != before

@@ -18,6 +18,7 @@ from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.advice.plan_moves import MOVE_KINDS, batch_versions, in_effect, undo_batch
 from app.features.advice.schemas import (
+    BalanceBatch,
     BalanceDone,
     BalanceMove,
     BalancePeak,
@@ -71,9 +72,6 @@ async def read_balance(
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     peak = int(plan.before.argmax()) if plan.peak_before else 0
     day = peak // _DAY * _DAY
-    noted = await run_in_threadpool(versions_by_origin, services.history, *MOVE_KINDS)
-    current = await run_in_threadpool(in_effect, services, noted)
-    undoable = {(version.job_id, version.version) for version in current}
     return fetched(
         request,
         {
@@ -86,16 +84,7 @@ async def read_balance(
             "before": _peak_document(plan.before, plan.load_before, day, plan.start_us),
             "after": _peak_document(plan.after, plan.load_after, day, plan.start_us),
             "moves": [_move_document(services, move) for move in plan.moves],
-            "batches": [
-                {
-                    "batch": batch.name,
-                    "at": rfc3339(batch.at_us),
-                    "by": batch.by,
-                    "moved": batch.moved,
-                    "undoable": batch.undoable,
-                }
-                for batch in batches_of(noted, services.view, undoable)[:BATCHES_MAX]
-            ],
+            "batches": await run_in_threadpool(undoable_batches, services),
         },
     )
 
@@ -249,6 +238,22 @@ def _move_document(services: Services, move: Move) -> BalanceMove:
         "window": format_duration(move.job.window_us),
         "new_window": format_duration(move.window_us),
     }
+
+
+def undoable_batches(services: Services) -> list[BalanceBatch]:
+    """Return the latest batches of moves that can still be undone. Blocks."""
+    noted = versions_by_origin(services.history, *MOVE_KINDS)
+    undoable = {(version.job_id, version.version) for version in in_effect(services, noted)}
+    return [
+        {
+            "batch": batch.name,
+            "at": rfc3339(batch.at_us),
+            "by": batch.by,
+            "moved": batch.moved,
+            "undoable": batch.undoable,
+        }
+        for batch in batches_of(noted, services.view, undoable)[:BATCHES_MAX]
+    ]
 
 
 def result_document(done: BatchResult) -> BalanceDone:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -20,10 +21,11 @@ from app.api.envelope import errors, json_body
 from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.advice.balance_api import result_document
+from app.features.advice.balance_api import result_document, undoable_batches
 from app.features.advice.job_load import demand_of, machine_of, main_machine, with_steps
 from app.features.advice.midnight import with_followers
 from app.features.advice.observed_order import likely_upstreams
+from app.features.advice.plan_cache import PlanCache
 from app.features.advice.plan_moves import (
     MOVE_KINDS,
     apply_plan,
@@ -32,6 +34,7 @@ from app.features.advice.plan_moves import (
     undo_batch,
 )
 from app.features.advice.plan_schemas import (
+    AppliedPlans,
     NightMove,
     NightMoves,
     NightOutcome,
@@ -81,13 +84,19 @@ async def plan_night(request: Request) -> Reply[PlannedNight]:
         raise invalid("finish_by", "is not a time of day", "write 06:00") from None
     selected = _selected(services, body)
     pinned = {find_job(services, ref, body.namespace or None).id for ref in body.pinned}
+    make = partial(_make_plan, services, body, selected, pinned)
+    if body.allow_cached:
+        cache = services.context.get(PlanCache)
+        return answer(await cache.plan(services, actor_of(request), body, make))
+    return answer(await make())
+
+
+@router.get("")
+async def list_night_plans(request: Request) -> Reply[AppliedPlans]:
+    """List the applied plans that can still be undone, the latest first."""
+    services = services_of(request)
     await catch_up(services)
-    week = await run_in_threadpool(PlannedWeek, services, selected, body, pinned)
-    night = await run_in_threadpool(week.night)
-    plan = await services.context.get(_Planner).plan(night)
-    document = await run_in_threadpool(_plan_document, services, week, night, plan, body)
-    document["dependencies"] = await run_in_threadpool(_offers, services, week, night, selected)
-    return answer(document)
+    return fetched(request, {"batches": await run_in_threadpool(undoable_batches, services)})
 
 
 @router.post("/apply", responses=errors(400, 404, 409, 503), openapi_extra=json_body(NightMoves))
@@ -133,6 +142,18 @@ class _Planner:
                 ((plan,),) = [batch async for batch in worker.request(night)]
             self._latest.append((night, plan))
             return plan
+
+
+async def _make_plan(
+    services: Services, body: NightRequest, selected: list[Job], pinned: set[str]
+) -> PlannedNight:
+    await catch_up(services)
+    week = await run_in_threadpool(PlannedWeek, services, selected, body, pinned)
+    night = await run_in_threadpool(week.night)
+    plan = await services.context.get(_Planner).plan(night)
+    document = await run_in_threadpool(_plan_document, services, week, night, plan, body)
+    document["dependencies"] = await run_in_threadpool(_offers, services, week, night, selected)
+    return document
 
 
 def _selected(services: Services, body: NightRequest) -> list[Job]:

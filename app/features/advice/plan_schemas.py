@@ -7,6 +7,7 @@ from typing import NotRequired
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from app.features.advice.schemas import BalanceBatch
 from engine.model.jobs.origin import Measure
 
 
@@ -31,6 +32,9 @@ class NightRequest(ApiModel):
     reorder: bool = False
     """Let a job start before the end of one that it now follows. By default, the plan keeps the
     order that the present start times imply."""
+    allow_cached: bool = False
+    """Accept the plan of your same request in the last hour, unless a job or resource has changed
+    or runs were imported since."""
 
 
 class NightMove(ResponseModel):
@@ -111,6 +115,12 @@ class PlannedNight(ResponseModel):
     """Orders that only the start times ensure. Edit a job's `dependencies` to declare one."""
     before: ReplayedNights
     after: ReplayedNights
+
+
+class AppliedPlans(ResponseModel):
+    """The latest ten applied plans that can still be undone."""
+
+    batches: list[BalanceBatch]
 
 
 class NightOutcome(ResponseModel):

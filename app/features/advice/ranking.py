@@ -30,6 +30,7 @@ class Ranking(NamedTuple):
     analyzed: int
     truncated: bool
     failed: list[str]
+    dismissed: list[RankedRecommendation]
 
 
 class JobAdvice(NamedTuple):
@@ -58,7 +59,7 @@ def rank(
     analyst = services.context.get(Analyst)
     analysis = analyst.analysis(services) if wait else analyst.finished_analysis(services)
     if analysis is None:
-        return Ranking([], 0, truncated=True, failed=[])
+        return Ranking([], 0, truncated=True, failed=[], dismissed=[])
     jobs = [
         (job, result)
         for result in analysis.results.values()
@@ -76,7 +77,10 @@ def rank(
     current = (_current(services, *entry) for entry in found)
     rows = (row for row in current if row and not row["dismissed"])
     failed = [f"{job.namespace}/{job.name}" for job, result in jobs if result.has_failed]
-    return Ranking(list(islice(rows, LISTED_MAX)), len(jobs), next(rows, None) is not None, failed)
+    candidates = (_current(services, *entry) for entry in found if entry[0].dismissed)
+    dismissed = [*islice((row for row in candidates if row and row["dismissed"]), LISTED_MAX)]
+    listed = [*islice(rows, LISTED_MAX)]
+    return Ranking(listed, len(jobs), next(rows, None) is not None, failed, dismissed)
 
 
 def advice_for(services: Services, job: Job, part: str = "all") -> JobAdvice:

@@ -43,6 +43,7 @@ async def list_recommendations(
         request,
         {
             "recommendations": ranking.recommendations,
+            "dismissed": ranking.dismissed,
             "analyzed": ranking.analyzed,
             "truncated": ranking.truncated,
             "failed": ranking.failed,

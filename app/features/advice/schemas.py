@@ -277,6 +277,8 @@ class RankedRecommendations(ResponseModel):
     """Recommendations across jobs: urgent ones, then by the failed runs, time and retries saved."""
 
     recommendations: list[RankedRecommendation]
+    dismissed: NotRequired[list[RankedRecommendation]]
+    """Up to 500 dismissed recommendations that would otherwise be listed."""
     analyzed: int
     """Number of jobs that were analyzed."""
     truncated: bool

@@ -8,7 +8,7 @@ import pytest
 
 from app.console.widgets.button_keys import DROPPED
 from tests.kit.fixtures.pages import Pages
-from tests.kit.page_node import URL, buttons, press
+from tests.kit.page_node import URL, press
 from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
@@ -73,14 +73,12 @@ def test_only_the_moves_that_were_shown_are_applied(module_pages: Pages) -> None
         )
         for n in range(12)
     ]
-    at = module_pages.open("advice.schedules", schedules_view="Crowded minutes", ns="crowd")
-    press(at, "Plan")
-    (move_all,) = (label for label in buttons(at) if label.startswith("Move"))
+    at = module_pages.open("advice.schedules", plan_details="true", ns="crowd")
     jobs.patch(table_of(at, "moves").ids[0], EDIT)
-    press(at, move_all)
+    press(at, "Apply the plan")
     assert {jobs.read(job)["schedule"] for job in ids} == {"0 2 * * *"}
 
-    press(press(at, "Plan"), move_all)
+    press(at, "Apply the plan")
     assert len({jobs.read(job)["schedule"] for job in ids}) == len(ids)
 
 

@@ -33,7 +33,8 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
-from tests.kit.tables import table_of
+from tests.kit.panels import panel_texts, press_in_panel
+from tests.kit.tables import table_of, tables_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
@@ -135,8 +136,8 @@ def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNo
 
 def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: PageNode) -> None:
     job = node.client.jobs.read(JOB)["id"]
-    app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
-    assert table_of(app, "findings").data["current"] == "fin_1"
+    app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1", detector="")
+    assert EVIDENCE in panel_texts(app, "selected")[0]
     assert EVIDENCE in unescaped_texts(app)
     assert app.selectbox(key=f"detector_{job}").value == "duration_outlier"
     app.selectbox(key=f"detector_{job}").set_value("lasting_change").run()
@@ -153,15 +154,16 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     assert "in other states" in texts(app)
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
-    assert "muted" in table_of(app, "findings").texts("Most harmful first")[0]
+    assert "muted" in panel_texts(app, "item")[0]
     node.client.findings.judge("fin_1", "reopen")
 
 
 def test_a_selected_anomaly_is_acknowledged_and_not_one_that_came_later(node: PageNode) -> None:
-    drawn = table_of(node.pages.open("anomalies.anomalies"), "findings")
+    listed = node.client.findings.list().first()["findings"]
+    dialog = node.pages.open_part("anomalies.responses", "change_several", listed)
     later = make_finding(id="fin_later", job_id=node.create_job("later")["id"])
     node.door.store.apply(RecordFindings(findings=(later,)))
-    press(drawn.act("Acknowledge", "fin_1"), "Acknowledge 1 anomaly")
+    press(dialog.checkbox("several_fin_1").check().run(), "Acknowledge 1 anomaly")
     states = [node.client.findings.read(name)["state"] for name in ("fin_1", later.id)]
     assert states == ["acknowledged", "open"]
     node.client.findings.judge("fin_1", "reopen")
@@ -173,7 +175,7 @@ def test_anomaly_type_comes_from_the_url(node: PageNode) -> None:
     assert "No anomalies match" in texts(app)
     app.button_group(key="anomalies_type").set_value("outlier").run()
     assert app.query_params["type"] == "outlier"
-    assert table_of(app, "findings").data["current"] == "fin_1"
+    assert EVIDENCE in panel_texts(app, "selected")[0]
 
 
 def test_unknown_anomaly_type_is_reported(node: PageNode) -> None:
@@ -242,17 +244,25 @@ def test_advice_has_one_chart_and_is_undone_in_a_later_session(
 
 def test_ranked_recommendation_is_applied_and_undone_in_its_row(node: PageNode) -> None:
     app = node.pages.open("advice.schedules")
-    assert f"Run at {facts.BAD_HOUR + 9}:30 instead of" in unescaped_texts(app)
+    assert f"run at {facts.BAD_HOUR + 9}:30 instead of" in panel_texts(app, "item")[0]
     node.client.jobs.patch(JOB, {"description": "edited meanwhile"})
-    press(app, "Apply")
+    press_in_panel(app, "Apply")
     assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
-    press(app, "Apply")
+    press_in_panel(app, "Apply")
     assert node.client.jobs.read(JOB)["schedule"] != facts.BEST_HOUR.schedule
     assert "Predicted: saves" in texts(app)
     assert "Applied recommendations" in texts(node.pages.open("advice.schedules"))
-    press(app, "Undo")
+    press_in_panel(app, "Undo")
     assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
-    assert "Apply" in buttons(app)
+
+
+def test_dismissed_recommendation_is_counted_and_comes_back(node: PageNode) -> None:
+    app = press_in_panel(node.pages.open("advice.schedules"), "Dismiss")
+    assert "1 dismissed" in texts(app)
+    assert "1 dismissed" not in texts(press_in_panel(app, "Undo"))
+    press_in_panel(app, "Dismiss")
+    later = node.pages.open("advice.schedules", advice_dismissed="true")
+    assert "1 dismissed" not in texts(press_in_panel(later, "Restore"))
 
 
 def test_report_filters_come_from_the_url(node: PageNode) -> None:
@@ -317,11 +327,11 @@ def test_query_shows_its_rows_until_the_next_query_and_a_bad_one_its_reason(node
     assert re.search(r"as of [\d :-]+ UTC", texts(app))
     assert "Times in the history are in UTC" in texts(app)
     sent = len(node.requests("POST", "sql"))
-    assert app.run().dataframe[0].value["runs"].tolist() == [3]
+    assert table_of(app.run(), "sql_table")["runs"] == ["3"]
     assert len(node.requests("POST", "sql")) == sent
     run_query(app, "SELECT * FROM nowhere")
     assert "nowhere" in app.error[0].value
-    assert not app.dataframe
+    assert not tables_of(app)
 
 
 def test_query_before_the_first_export_reports_missing_history(node: PageNode) -> None:
@@ -339,7 +349,7 @@ def test_query_is_saved_to_and_restored_from_the_url(node: PageNode) -> None:
     assert "sql" not in app.query_params
     assert run_query(app).query_params["sql"] == "SELECT $n AS n"
     reopened = node.pages.open("sql.sql", sql="SELECT $n AS n", p_n="7", t_n="text")
-    assert run_query(reopened).dataframe[0].value["n"].tolist() == ["7"]
+    assert table_of(run_query(reopened), "sql_table")["n"] == ["7"]
 
 
 def test_sql_in_the_url_overrides_the_saved_query_and_is_removed_if_unchanged_or_overlong(

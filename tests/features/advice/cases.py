@@ -24,7 +24,7 @@ CASES = {
     "start_trial": Case("jobs/$new_nightly_job/recommendations/trial", {"schedule": "0 3 * * *"}),
 }
 
-WITHOUT_INPUT = ("read_balance", "list_recommendations")
+WITHOUT_INPUT = ("read_balance", "list_night_plans", "list_recommendations")
 
 
 async def new_nightly_job(data: Data) -> str:

@@ -27,11 +27,9 @@ def test_reversed_pairs_are_listed_before_a_plan_is_applied(run, pages):
 
 
 def test_the_console_lists_them_too(pages):
-    app = pages.open("advice.schedules", schedules_view="Plan the night")
-    app.multiselect[0].select("default/extract")
-    app.text_input[0].set_value("03:00-04:00")
-    app.checkbox[1].check()
-    next(button for button in app.button if button.label == "Plan").click().run()
+    options = {"plan_jobs": "default/extract", "plan_hours": "03:00-04:00", "plan_reorder": "true"}
+    app = pages.open("advice.schedules", **options)
+    assert "Apply the plan now" in [button.label for button in app.button]
     assert "changes the order of 1 pair of jobs" in app.warning[0].value
     assert len(table_of(app, "reversed").ids) == 1
 

@@ -16,6 +16,7 @@ from pages.forecasts import forecasts as page
 from tests.features.forecasts.test_api import JOB
 from tests.kit.fixtures.cli import Run
 from tests.kit.fixtures.pages import Pages
+from tests.kit.panels import panel_texts
 from tests.kit.served import ServedNode
 
 
@@ -142,10 +143,8 @@ def test_finished_runs_count_with_their_real_end(night: Night, run: Run, pages: 
     assert minute_of(forecast["p5"]) == minute_of(forecast["p95"]) == "04:30"
     assert f"finished at {forecast['p50']}" in run("batch", "--hours", "20:00-06:00").stdout
     shown = pages.open("forecasts.forecasts", batch_by="04:15")
-    assert [(metric.label, metric.value[:5]) for metric in shown.metric] == [
-        ("Finished at", "04:30"),
-        ("Finished by 04:15", "No"),
-        ("Last to finish", "load"),
+    assert panel_texts(shown, "answer") == [
+        "Tonight's batch ended at 04:30, after 04:15. The last job was load."
     ]
 
 
@@ -227,7 +226,8 @@ def test_missing_forecast_names_its_cause(night: Night) -> None:
 @pytest.mark.slow
 def test_page_mentions_disabled_jobs_only_if_it_shows_them(night: Night, pages: Pages) -> None:
     def captions() -> str:
-        return " ".join(caption.value for caption in pages.open("forecasts.forecasts").caption)
+        app = pages.open("forecasts.forecasts")
+        return " ".join([*panel_texts(app, "answer"), *(caption.value for caption in app.caption)])
 
     night.add("noon", "12")
     night.add("unrelated", "13", enabled=False)
