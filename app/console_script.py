@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,10 +19,10 @@ from app.console.login import (
 )
 from app.console.menu import Menu
 from app.console.namespace_switcher import namespace_switcher, show_chosen_namespace
-from app.console.navigation import find_pages
 from app.console.session import Console, connect
 from app.console.together.presence import show_presence
 from app.console.url_state import follow_url
+from app.console.warm_up import console_pages, warm_up_node
 from app.console.widgets.browser_scripts import install_browser_scripts
 from app.console.widgets.format import plain
 from app.console.widgets.palette import palette
@@ -33,13 +34,15 @@ if TYPE_CHECKING:
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
 STYLE = Path(__file__).parent / "console" / "style.css"
+STATUS_LIFETIME_S = 5
+"""How long a session reuses the cluster's status, so that a click does not wait for it."""
 
 
 def main() -> None:
     """Render the console page that the URL names."""
     st.set_page_config(page_title="Chronos", page_icon="⏱️", layout="wide")
     st.logo(LOGO, size="large")
-    discovered = find_pages()
+    discovered = console_pages()
     targets: dict[str, Any] = {}
     console = Console(connect(), targets)
     knows = is_authenticated(console)
@@ -72,6 +75,7 @@ def main() -> None:
     show_presence(chosen.url_path, st.query_params)
     show_chosen_namespace(console)
     menu.show_tabs()
+    warm_up_node(console)
     chosen.run()
 
 
@@ -95,7 +99,7 @@ def sidebar_footer(console: Console) -> None:
     """
     with st.container(key="cluster_status"):
         try:
-            status = console.client.cluster.status()
+            status = _recent_status(console)
         except Unreachable:
             st.markdown(":red[● &nbsp; not reachable]")
         except ApiError as error:
@@ -106,6 +110,14 @@ def sidebar_footer(console: Console) -> None:
             leader = f"leader {status['leader']}" if status["leader"] else "no leader"
             details = f"{status['node_id']} · v{status['version']} · {leader}"
             st.markdown(_cluster_state(status), help=plain(details))
+
+
+def _recent_status(console: Console) -> types.ClusterStatus:
+    if time.monotonic() >= st.session_state.get("_status_expires_s", 0.0):
+        st.session_state["_status"] = console.client.cluster.status()
+        st.session_state["_status_expires_s"] = time.monotonic() + STATUS_LIFETIME_S
+    status: types.ClusterStatus = st.session_state["_status"]
+    return status
 
 
 def _cluster_state(status: types.ClusterStatus) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import signal
 import sys
 from collections.abc import AsyncIterator, Callable
@@ -23,6 +24,10 @@ from app.config.environment import has_node_url  # noqa: E402  # as above
 from app.console import cookie, rooms, sso  # noqa: E402  # as above
 from app.console.address import console_url  # noqa: E402  # as above
 from app.console.changes import PATH, changes, end_streams  # noqa: E402  # as above
+from app.console.compressed_files import (  # noqa: E402  # as above
+    CompressedFiles,
+    compress_first_files,
+)
 from app.console.embedded import EmbeddedNode, print_notice  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.console.rerun_queue import install_rerun_queue  # noqa: E402  # as above
@@ -47,6 +52,18 @@ def on_stop_signal(callback: Callable[[], object]) -> None:
         signal.signal(number, handle)
 
 
+def prepare_first_visit() -> None:
+    """Import the pages and compress the scripts, which would delay the first visit by seconds."""
+    compress_first_files()
+    try:
+        # Importing a page registers its components, which needs Streamlit's runtime.
+        from app.console.warm_up import console_pages
+
+        console_pages()
+    except Exception:  # the node must start anyway, and the first visit shows the error
+        logging.getLogger(__name__).exception("the console's pages could not be imported")
+
+
 @asynccontextmanager
 async def lifespan(_: object) -> AsyncIterator[None]:
     """Run an embedded node alongside the console, unless CHRONOS_URL is set."""
@@ -60,10 +77,12 @@ async def lifespan(_: object) -> AsyncIterator[None]:
             node.request_stop()
 
     on_stop_signal(begin_to_stop)
+    preparing = asyncio.create_task(asyncio.to_thread(prepare_first_visit))
     if node:
         await anyio.to_thread.run_sync(node.start)
     else:
         print_notice("CHRONOS_URL is set, so the console uses that node and starts none of its own")
+    await preparing
     ending_streams = asyncio.create_task(end_streams(stopping))
     yield
     ending_streams.cancel()
@@ -75,7 +94,10 @@ install_rerun_queue()
 app = st.App(
     ROOT / "app" / "console_script.py",
     lifespan=lifespan,
-    middleware=[Middleware(RequestGuard, policy=ConsolePolicy(), render=logged_response)],
+    middleware=[
+        Middleware(RequestGuard, policy=ConsolePolicy(), render=logged_response),
+        Middleware(CompressedFiles),
+    ],
     routes=[
         Route(PATH, changes),
         Route(cookie.PATH, cookie.session, methods=["POST", "DELETE"]),

@@ -5,10 +5,17 @@ One node has 10,000 jobs, each of which runs every five minutes, and ten million
 shows something below its heading and filters ("first content"; on a list, its rows) and until its
 script finishes ("whole").
 The result is the median of three visits, and the first visit is reported too.
+
+    python -m tests.bench.console [--large] [CHECKOUT ...]
+
+measures the first visit, each menu entry and the bytes, on the demo or with `--large` on that
+installation. Other checkouts, such as one of an earlier release, are measured at the same URLs.
 """
 
 from __future__ import annotations
 
+import argparse
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -16,14 +23,16 @@ from contextlib import contextmanager
 from pathlib import Path
 from statistics import median
 from typing import Any, Final
+from urllib.parse import urlsplit
 
+import httpx
 from playwright.sync_api import Page, sync_playwright
 
 from app.feature import features
 from tests.bench.scale import ROWS, load_history
 from tests.bench.sink import Sink
 from tests.bench.table import Row
-from tests.kit.cluster import Node, cluster, job
+from tests.kit.cluster import ROOT, Node, cluster, free_ports, job, wait_for
 from tests.kit.console import GO_TO, console_of, idle, launch_chromium
 
 JOBS: Final = 10_000
@@ -50,7 +59,7 @@ _TIME_VISIT: Final = """url => new Promise(done => {
   const begun = performance.now()
   let first = 0
   const timer = setInterval(() => {
-    if (document.querySelector(".st-key-head_Conflicts")) return
+    if (document.querySelector(".st-key-empty_again")) return
     const took = performance.now() - begun
     if (!first && elements().some(isShown)) first = took
     if (!first || app.dataset.testScriptState !== "notRunning") return
@@ -60,7 +69,31 @@ _TIME_VISIT: Final = """url => new Promise(done => {
   history.pushState({}, "", url)
   dispatchEvent(new PopStateEvent("popstate"))
 })"""
-"""Goes from the Conflicts page to a URL, and returns both times in milliseconds."""
+"""Goes from a nearly empty page to a URL, and returns both times in milliseconds."""
+_TIME_TO_COMPLETE: Final = """url => new Promise(done => {
+  const begun = url ? performance.now() : 0
+  const pending = "[data-testid=stSkeleton], [data-testid=stSpinner], .chart-frame:empty"
+  let hasRun = !url, completed = 0
+  const watch = new MutationObserver(() => (hasRun = true))
+  watch.observe(document, { subtree: true, attributeFilter: ["data-test-script-state"] })
+  const timer = setInterval(() => {
+    const isComplete = hasRun && !document.querySelector(pending) && document.querySelector(
+      "[data-test-script-state=notRunning] [data-testid=stMain] [data-testid=stElementContainer]")
+    completed = isComplete ? completed || performance.now() : 0
+    if (!completed || performance.now() - completed < 500) return
+    clearInterval(timer)
+    watch.disconnect()
+    done(completed - begun)
+  }, 10)
+  if (!url) return
+  history.pushState({}, "", url)
+  dispatchEvent(new PopStateEvent("popstate"))
+})"""
+"""Goes to a URL, or waits for the page being loaded. Returns the milliseconds until it is complete,
+which it must remain for half a second."""
+DEMO_TIMEOUT_S: Final = 600
+READING_MS: Final = 5_000
+"""How long the visitor looks at the first page."""
 
 
 def console() -> Iterator[Row]:
@@ -92,8 +125,8 @@ def create_jobs(node: Node, url: str) -> list[dict[str, Any]]:
 
 
 def page_paths(names: dict[str, str]) -> list[str]:
-    """Return the path of every page except Conflicts, from which each visit starts."""
-    pages = sorted({page for feature in features() for page in feature.pages} - {"conflicts"})
+    """Return the path of every page."""
+    pages = sorted({page for feature in features() for page in feature.pages})
     return [f"{page}?{PARAMETERS.get(page, '').format(**names)}".rstrip("?") for page in pages]
 
 
@@ -104,7 +137,7 @@ def open_console(url: str) -> Iterator[Page]:
         browser = launch_chromium(playwright, "--js-flags=")  # with the usual optimizations
         page = browser.new_page(viewport={"width": 1440, "height": 1000})
         page.set_default_timeout(120_000)
-        page.goto(f"{url}/conflicts")
+        page.goto(f"{url}/again")
         idle(page)
         yield page
         browser.close()
@@ -122,15 +155,85 @@ def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
             )
         begun = time.perf_counter()
         page.goto(url, wait_until="commit")
-        page.wait_for_selector(".st-key-attention .frame")
+        page.wait_for_selector(".st-key-changes .panel")
         took_ms = (time.perf_counter() - begun) * 1000
         yield Row(f"{label}: reloading the console, first content", f"{took_ms:,.0f} ms")
 
 
 def time_visit(page: Page, url: str, path: str) -> tuple[float, float]:
     """Return the milliseconds until a page has its first content, and until it is whole."""
-    page.evaluate(GO_TO, f"{url}/conflicts")
-    page.wait_for_selector(".st-key-head_Conflicts")
+    page.evaluate(GO_TO, f"{url}/again")
+    page.wait_for_selector(".st-key-empty_again")
     idle(page)
     first, whole = page.evaluate(_TIME_VISIT, f"{url}/{'' if path == 'overview' else path}")
     return first, whole
+
+
+@contextmanager
+def installation(source: Path, folder: Path, *, is_large: bool) -> Iterator[str]:
+    """Run a checkout's node and console with the demo or many jobs, and yield the console's URL."""
+    http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
+    node = Node("chronos-1", folder / "node", http, raft, source=source).start()
+    try:
+        wait_for(node.healthy)
+        with Sink() as sink:
+            if is_large:
+                load_history(node, create_jobs(node, sink.url))
+            else:
+                load = f"{node.url}/api/v1/demo?company=true"
+                httpx.post(load, timeout=DEMO_TIMEOUT_S).raise_for_status()
+            with console_of(node, folder, source) as running:
+                yield running.url
+    finally:
+        node.stop()
+
+
+def time_menu(url: str, entries: dict[str, str]) -> Iterator[Row]:
+    """Measure a first visit, and then each entry twice. Without entries, the menu's are added."""
+    with sync_playwright() as playwright:
+        browser = launch_chromium(playwright, "--js-flags=")
+        page = browser.new_page(viewport={"width": 1440, "height": 1000})
+        sizes: list[int] = []
+        network = page.context.new_cdp_session(page)
+        network.send("Network.enable")
+        network.on("Network.loadingFinished", lambda sent: sizes.append(sent["encodedDataLength"]))
+        frames: list[int] = []
+        page.on("websocket", lambda ws: ws.on("framereceived", lambda f: frames.append(len(f))))
+        page.goto(url, wait_until="commit")
+        took_ms = page.evaluate(_TIME_TO_COMPLETE, "")
+        yield Row("first visit", f"{took_ms:,.0f} ms, {sum(sizes) / 1e6:.2f} MB")
+        page.wait_for_timeout(READING_MS)
+        for link in [] if entries else page.locator(".st-key-menu a").all():
+            entries[link.locator("p").inner_text()] = urlsplit(link.evaluate("a => a.href")).path
+        order = [*entries.items()]
+        times: dict[str, list[str]] = {name: [] for name in entries}
+        for name, path in [*order[1:], order[0]] * 2:
+            took_ms = page.evaluate(_TIME_TO_COMPLETE, url + path)
+            is_missing = page.get_by_role("dialog").filter(has_text="Page not found").count()
+            times[name].append("no such page" if is_missing else f"{took_ms:,.0f} ms")
+            page.keyboard.press("Escape")
+        yield from (Row(f"{name}, first / second", " / ".join(own)) for name, own in times.items())
+        yield Row("files of all entries", f"{sum(sizes) / 1e6:.2f} MB in {len(sizes)} requests")
+        yield Row("page data of both rounds, uncompressed", f"{sum(frames) / 1e6:.2f} MB")
+        browser.close()
+
+
+def main() -> None:
+    """Print the measurements of this checkout, and then those of the others."""
+    parser = argparse.ArgumentParser(prog="python -m tests.bench.console")
+    parser.add_argument("checkouts", nargs="*", type=Path, help="other source trees to measure")
+    parser.add_argument("--large", action="store_true", help=f"{JOBS:,} jobs instead of the demo")
+    arguments = parser.parse_args()
+    entries: dict[str, str] = {}
+    for source in (ROOT, *arguments.checkouts):
+        sys.stdout.write(f"{source}\n")
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            installation(source.resolve(), Path(folder), is_large=arguments.large) as url,
+        ):
+            for row in time_menu(url, entries):
+                sys.stdout.write(f"  {row.what:<42}{row.figure}\n")
+
+
+if __name__ == "__main__":
+    main()
