@@ -87,8 +87,8 @@ def _view_fields(view: Mapping[str, Any]) -> Part:
     measures = {name: measure.title for name, measure in MEASURES.items()}
     kind = select(left, "Chart type", CHART_KINDS, view.get("kind", "series"))
     measure = select(right, "Measure", measures, view.get("measure", "duration"))
-    edited: Part = {name: view[name] for name in ("namespace", "tag") if name in view}
     options = options_of(kind, measure)
+    edited: Part = {name: view[name] for name in ("namespace", "tag", *options) if name in view}
     if "by" in options:
         groups = {"": "Nothing"} | {name: name.capitalize() for name in GROUPINGS}
         edited["by"] = select(left, "Group by", groups, view.get("by", ""))

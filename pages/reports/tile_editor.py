@@ -21,11 +21,11 @@ _REMOVAL: Final = "_report_removal"
 
 
 class _Removal(NamedTuple):
-    """A report as it was before it was deleted, or before it lost the part at `index`."""
+    """A report as it was before it was deleted, or before it lost the part with the index `part`."""
 
     ref: str
     stored: Mapping[str, Any]
-    index: int | None
+    part: int | None
 
 
 class TileEditor:
@@ -34,7 +34,7 @@ class TileEditor:
     def __init__(self, console: Console, ref: str):
         self.console, self.ref = console, ref
         self._definitions: Any = console.client.report_definitions
-        self._stored = self._definitions.read(ref)
+        self._stored: Any = self._definitions.read(ref)
         self.namespace: str = self._stored["namespace"]
         self.version = f"{self._stored['created_at']}/{self._stored['version']}"
         self.parts: list[Part] = self._stored["queries"]
@@ -106,7 +106,7 @@ class TileEditor:
 def offer_undo(console: Console, shown: str) -> None:
     """Offer to restore the report that was last deleted, or the last tile of the shown one."""
     removal: _Removal | None = st.session_state.get(_REMOVAL)
-    if removal is None or (removal.index is not None and removal.ref != shown):
+    if removal is None or (removal.part is not None and removal.ref != shown):
         return
 
     def dismiss(_: str) -> None:
@@ -119,7 +119,7 @@ def offer_undo(console: Console, shown: str) -> None:
             dismiss("")
 
     title = removal.stored["title"] or removal.stored["name"]
-    text = f"The report {title} was deleted." if removal.index is None else "The tile was removed."
+    text = f"The report {title} was deleted." if removal.part is None else "The tile was removed."
     panel(
         parts.row(text, parts.button("Undo", "undo"), parts.button("Dismiss", "dismiss")),
         key="report_undo",
@@ -130,10 +130,10 @@ def offer_undo(console: Console, shown: str) -> None:
 def _restore(console: Console, removal: _Removal) -> Any:
     """Create a report again, or put a part back without reverting later changes."""
     definitions: Any = console.client.report_definitions
-    if removal.index is None:
+    if removal.part is None:
         fields = ("name", "namespace", *ReportSpec.model_fields)
         return definitions.create({k: v for k, v in removal.stored.items() if k in fields})
     current = definitions.read(removal.ref)
-    current["queries"].insert(removal.index, removal.stored["queries"][removal.index])
+    current["queries"].insert(removal.part, removal.stored["queries"][removal.part])
     document = {"queries": current["queries"]}
     return definitions.patch(removal.ref, document, if_match=current["version"])

@@ -25,7 +25,7 @@ ROWS_MAX: Final = 20_000
 """A report with more rows is not cached, which bounds the cache's memory."""
 AGE_MAX_US: Final = HOUR_US
 """Bounds the age of what depends only on the clock, such as the notice about retention."""
-_TABLES_WITHOUT_PERIOD: Final = ("findings", "incidents", "injections", "job_versions")
+_TABLES_WITHOUT_PERIOD: Final = ("findings", "injections", "job_versions")
 """Any new row in these can change a report, for example by resolving an earlier anomaly."""
 _LATE_RUN: Final = """
 SELECT 1 FROM executions
@@ -74,7 +74,7 @@ class ReportCache:
         request, inputs = (kind, parameters), self._inputs(definition)
         if entry := self._take(request, services.access):
             is_unchanged = entry.inputs == inputs and now_us < entry.expires_us
-            if is_unchanged and not self._has_new_rows(entry):
+            if is_unchanged and not self._has_new_rows(entry, definition):
                 self._store(entry)
                 return entry.generated
         generated = generate()
@@ -101,11 +101,12 @@ class ReportCache:
         history, prices = self._node.history, [*self._node.view.resources("rate")]
         return definition.resources, prices, history.progress.revision, history.exported_revision
 
-    def _has_new_rows(self, entry: _Entry) -> bool:
+    def _has_new_rows(self, entry: _Entry, definition: Definition) -> bool:
         """Return whether the history has rows that the report lacks. Later runs do not count."""
         history, upto = self._node.history, entry.generated.report.upto or 0
         history.catch_up()
-        if any(history.progress.last_indexes[table] > upto for table in _TABLES_WITHOUT_PERIOD):
+        tables = [*_TABLES_WITHOUT_PERIOD, *(["incidents"] if _reads_incidents(definition) else [])]
+        if any(history.progress.last_indexes[table] > upto for table in tables):
             return True
         return fetch_one(history, _LATE_RUN, [upto, entry.request[1].until_us]) is not None
 
@@ -117,6 +118,12 @@ def _is_bounded(definition: Definition) -> bool:
         or (isinstance(source, Query) and source.is_built_in and _ends_with_period(source))
         for _, source in definition.parts
     ) and not any(part.parameters for part, _ in definition.parts)
+
+
+def _reads_incidents(definition: Definition) -> bool:
+    """Return whether a query names the incidents, or a view marks them in its chart."""
+    sources = (source for _, source in definition.parts)
+    return any(not isinstance(query, Query) or "incidents" in query.spec.sql for query in sources)
 
 
 def _ends_with_period(query: Query) -> bool:
