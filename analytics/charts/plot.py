@@ -22,12 +22,13 @@ from analytics.charts.parts import (
     escape_for_plotly,
 )
 from analytics.charts.units import axis_unit, format_cell
-from analytics.reports.document import Chart
+from analytics.reports.document import Annotation, Chart
 
 SERIES, DOTS, ANNOTATIONS = "series", "dots", "annotations"
 MARKERS_MAX: Final = 60
 EXPECTED_MARGIN: Final = 0.03
 """The share of the time axis by which an expected range extends beyond its anomaly."""
+SHADED_SHARE_MAX: Final = 0.9
 CELL_SIZE: Final = 0.88
 TICK_LENGTH_MAX: Final = 32
 NAMES_MAX: Final = 40
@@ -285,6 +286,12 @@ def _time_span(chart: Chart) -> timedelta:
     return end - start
 
 
+def _fills_axis(chart: Chart, event: Annotation) -> bool:
+    """Return whether an event lasts so long that shading it would only tint the whole plot."""
+    length = datetime.fromisoformat(event.end) - datetime.fromisoformat(event.start)
+    return timedelta() < SHADED_SHARE_MAX * _time_span(chart) < length
+
+
 def _annotation_markers(chart: Chart) -> Iterator[Figure]:
     for kind, color in ANNOTATION_COLOR.items():
         if own := {i: event for i, event in enumerate(chart.annotations) if event.kind == kind}:
@@ -312,7 +319,7 @@ def _annotation_shapes(chart: Chart, y_size: float) -> Iterator[Figure]:
     for event in chart.annotations:
         color = ANNOTATION_COLOR[event.kind]
         span = {"type": "rect", "x0": event.start, "x1": event.end, "layer": "below"}
-        if chart.shades(event):
+        if chart.shades(event) and not _fills_axis(chart, event):
             yield span | {
                 "yref": "paper",
                 "y0": 0,

@@ -31,7 +31,7 @@ def small_evidence(row: types.RankedRecommendation) -> Element | None:
         label = f"{share:.0%} of retries succeed"
         parts = [Bar(1, index < round(share * BARS_MAX)) for index in range(BARS_MAX)]
         parts[BARS_MAX // 2] = parts[BARS_MAX // 2]._replace(label=label)
-        return small_bars(parts, label)
+        return small_bars(parts, label, top=4)
     bars = _run_bars(chart, row) if chart.dots else _series_bars(chart)
     return small_bars(bars, chart.title) if bars else None
 

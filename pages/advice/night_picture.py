@@ -91,10 +91,8 @@ class NightPicture:
             bars.append(element(f"i.{state}", style=f"left:{left}%;width:{right - left:.2f}%"))
         times = ", ".join(f"{self._time(run.start)} to {self._time(run.end)}" for run in own[:3])
         words = " · ".join(filter(None, (job, times, state)))
-        name = element(
-            "span.name", job.partition("/")[2], toned(" kept" * (state == "kept"), "info")
-        )
-        parts = name, element("span.track", *bars)
+        note = toned("keeps its time", "info") if state == "kept" else None
+        parts = element("span.name", job.partition("/")[2]), element("span.track", *bars, note)
         if target:
             return link(target, *parts, look="lane.quiet", title=words, aria_label=words)
         return element("div.lane", *parts, title=words)

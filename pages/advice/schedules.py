@@ -56,7 +56,7 @@ def _all_jobs(console: Console) -> None:
         finish_by_control(fields.get("finish_by", ""))
         button_place = st.container(width="content")
         more_menu(menu, key="schedules")
-    plan_place, list_place = st.container(), st.container()
+    plan_place, list_place = st.container(), st.container(key="section_advice")
     # A plan can take seconds, so the list comes first, unless it would take even longer.
     with list_place:
         if ranking := _ranking(console):

@@ -396,6 +396,7 @@ def test_accept_a_schedule_recommendation(user: User, node: Node) -> None:
     with user.task(clicks=5) as page:
         user.click("link", "Schedules")
         row = page.locator(".item", has_text="report-build")
+        user.click_on(row.get_by_label("More for report-build"))
         user.click_on(row.get_by_role("button", name="Apply"))
         expect(page.get_by_text("Recommendation applied")).to_be_visible()
     assert get(node, "jobs/demo-data/report-build")["schedule"] != before

@@ -16,9 +16,9 @@ class Bar(NamedTuple):
     label: str = ""
 
 
-def small_bars(bars: Sequence[Bar], description: str) -> Element:
-    """Return the element that draws bars from zero, with a description for screen readers."""
-    highest = max(bar.value for bar in bars) or 1
+def small_bars(bars: Sequence[Bar], description: str, *, top: float = 0) -> Element:
+    """Return the element that draws bars from zero. The axis reaches at least `top`."""
+    highest = max(top, *(bar.value for bar in bars)) or 1
     drawn = (
         element(
             "i.marked" if bar.is_marked else "i",

@@ -10,7 +10,7 @@ from plotly.offline import get_plotlyjs_version
 from analytics.charts.colors import GREY, STATUS_COLOR, translucent
 from analytics.charts.plot import plot
 from analytics.charts.selecting import box_selection, outline
-from analytics.reports.document import Chart
+from analytics.reports.document import Annotation, Chart
 from app.console.bundles import STATIC
 from pages.regions.world import world
 from tests.kit.cluster import ROOT
@@ -49,6 +49,14 @@ def test_bars_for_names_are_horizontal_and_can_be_selected() -> None:
 def test_bars_for_hours_and_days_stay_upright(label: str) -> None:
     labels = tuple(map(label.format, range(1, 21)))
     assert "orientation" not in plot(chart("bars", labels, (1,) * 20))["data"][0]
+
+
+@pytest.mark.parametrize(("first_day", "shapes"), [("01", 0), ("02", 1)])
+def test_an_anomaly_is_shaded_unless_it_fills_the_chart(first_day: str, shapes: int) -> None:
+    anomaly = Annotation("anomaly", "a", "", f"2026-11-{first_day}T00:00", "2026-11-03T00:00")
+    days = ("2026-11-01T00:00", "2026-11-02T00:00")
+    line = chart("line", days, (1, 2), axis="time", step_s=86_400, annotations=(anomaly,))
+    assert len(plot(line)["layout"]["shapes"]) == shapes
 
 
 def test_zero_is_neutral_in_a_heatmap() -> None:

@@ -42,7 +42,7 @@ def test_a_click_on_a_job_keeps_its_time(pages):
     assert "All jobs are disabled" in " ".join(panel_texts(app))
     name, _, params = next(link for link in panel_links(app) if "plan_keep" in link[2])
     app = pages.open("advice.schedules", **params)
-    assert (f"{name} kept", "", {"plan_keep": ""}) in panel_links(app)
+    assert (f"{name} keeps its time", "", {"plan_keep": ""}) in panel_links(app)
     press(app, "Apply the plan")
     assert pages.client.jobs.read(name)["schedule"] == "0 2 * * *"
     assert len({*schedules(pages)}) == 3
