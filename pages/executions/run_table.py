@@ -76,7 +76,8 @@ def run_table(
     def fetch(page: PageRequest) -> Rows[types.Execution]:
         rows = _fetch(console, runs, page)
         if show_answer and page.is_shown:
-            show_answer(*runs_summary(rows.rows, is_latest=not (page.sort or page.cursor)))
+            is_part = page.sort or page.cursor or runs.search or runs.status or runs.ids
+            show_answer(*runs_summary(rows.rows, is_latest=not is_part))
         return rows
 
     def draw() -> None:

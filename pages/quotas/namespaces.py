@@ -81,7 +81,7 @@ def _table(namespaces: list[types.NamespaceUse]) -> None:
             },
             "waiting": [namespace["waiting"] for namespace in namespaces],
             "owner": [namespace["owner"] for namespace in namespaces],
-            "weight": [namespace["weight"] for namespace in namespaces],
+            "weight": [f"{namespace['weight']:g}" for namespace in namespaces],
         }
         filled = {
             title: cells

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import date
 from operator import itemgetter
 from typing import Any, Final
 
 from app.console.session import Console
 from app.console.table import Cell, Column, Item, Link, badge, lines, table, text
-from app.console.widgets.format import clock, exact_time, localize_timestamps
+from app.console.widgets.format import clock, exact_time, localize_timestamps, short_day
 
 Row = Mapping[str, Any]
 """Any document that has the fields of `WorkIdentity` and a reason."""
@@ -68,7 +69,8 @@ def _is_for_another_day(row: Row) -> bool:
 def _date(row: Row) -> Cell:
     zone, last = row["timezone"], row.get("last_fire_time")
     due = f"due {clock(row['scheduled_time'], zone)}"
-    return lines(row["date"], f"{due} to {clock(last, zone)}" if last else due)
+    words = short_day(date.fromisoformat(row["date"]))
+    return lines(text(words, tooltip=row["date"]), f"{due} to {clock(last, zone)}" if last else due)
 
 
 def _reason(row: Row) -> Cell:

@@ -15,6 +15,7 @@ from app.features.logs.lines import Pattern, select_lines
 from app.features.logs.schemas import LogMatches
 from engine.core.clock import DAY_US, SECOND_US, from_datetime
 from engine.history.readable import Readable, fetch_all
+from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import sql
 
 if TYPE_CHECKING:
@@ -74,9 +75,16 @@ def _runs_that_may_match(
         "pattern": pattern.expression,
     }
     attempts = dict(fetch_all(history, sql("runs_without_match"), values))
-    return [
-        run for run in runs if not run["completed_at"] or attempts.get(run["id"]) != run["attempts"]
-    ]
+
+    def may_match(run: Execution) -> bool:
+        if not run["completed_at"]:
+            return True
+        ran_here = run["node_id"] and not run["node_id"].startswith(imported_by(""))
+        if not (ran_here or run["response"]):
+            return False
+        return bool(attempts.get(run["id"]) != run["attempts"])
+
+    return [*filter(may_match, runs)]
 
 
 async def _search_run(

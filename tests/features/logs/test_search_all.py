@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from engine.model.runs.execution import AttemptOutcome
-from tests.kit.cluster import cluster
+from tests.kit.cluster import Cluster
 from tests.kit.page_node import PageNode, press, unescaped_texts
 
 
@@ -63,13 +63,18 @@ def test_the_runs_page_says_when_it_stopped_early_and_continues(
 def test_a_line_that_only_the_full_log_has_is_found(tmp_path: Path) -> None:
     command = {"run": "seq 50000; echo warning: stale cache; seq 50000"}
     document = {"name": "loud", "schedule": "@manually", "enabled": True}
-    config = tmp_path / "chronos.json"
+    config = tmp_path / "chronos.yaml"
     config.write_text(json.dumps({"dispatcher": {"commands": {"modes": ["host"]}}}))
-    with cluster(tmp_path, 1, config=config) as nodes:
-        (node,) = nodes.nodes
+    nodes = Cluster(tmp_path, 1)
+    (node,) = nodes.nodes
+    node.flags = ("--config", str(config))
+    try:
+        nodes.start()
         dispatch = {"type": "command", "command": command}
         node.request("POST", "/api/v1/jobs", json=document | {"dispatch": dispatch})
         node.request("POST", "/api/v1/jobs/default/loud/trigger?wait=60s")
         node.request("GET", "/api/v1/jobs/default/loud/executions")  # waits for the history
         found = node.request("GET", "/api/v1/logs?pattern=stale")["matches"]
+    finally:
+        nodes.stop()
     assert [line["text"] for line in found] == ["warning: stale cache"]

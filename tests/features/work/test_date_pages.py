@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from app.console.widgets.format import short_day
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.dated_runs import finish_repairs, run_date
 from tests.kit.page_node import PageNode, buttons, field, press, unescaped_texts
@@ -47,7 +48,7 @@ def test_a_period_is_marked_as_wrong_and_repaired_by_its_date(node):
     finish_repairs(node)
     days = {"since": str(DAY), "until": str(DAY + timedelta(days=1))}
     outstanding = table_of(node.pages.open("work.work", work_view="List", **days), "outstanding")
-    assert (outstanding["Date"], outstanding["Outcome"]) == ([str(DAY)], ["out of date"])
+    assert (outstanding["Date"], outstanding["Outcome"]) == ([short_day(DAY)], ["out of date"])
     runs = table_of(node.pages.open("jobs.job", id=job["id"], job_tab="Runs"), "runs")
     assert sorted(runs["Status"]) == ["marked as wrong", "success"]
     page = node.pages.open("executions.execution", id=run, run_tab="Details")
@@ -78,7 +79,7 @@ def run_form(node, job, day):
 def test_a_job_runs_for_a_date_which_its_list_of_runs_shows(node):
     job = node.create_job("sales", covers="previous-day")
     assert "is not due yet" in unescaped_texts(run_form(node, job, "2399-01-01"))
-    assert table_of(run_form(node, job, DAY), "planned")["Date"] == [str(DAY)]
+    assert table_of(run_form(node, job, DAY), "planned")["Date"] == [short_day(DAY)]
     run_date(node, job, DAY)
     assert "Run anyway" in buttons(run_form(node, job, DAY))
     app = node.pages.open("jobs.job", id=job["id"], job_tab="Runs")
