@@ -21,7 +21,7 @@ _REMOVAL: Final = "_report_removal"
 
 
 class _Removal(NamedTuple):
-    """A report as it was before it was deleted, or before it lost the part with the index `part`."""
+    """A report before it was deleted, or before it lost the part with the index `part`."""
 
     ref: str
     stored: Mapping[str, Any]

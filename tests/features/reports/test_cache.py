@@ -7,6 +7,7 @@ import pytest
 from app.features.reports.cache import ReportCache
 from app.features.reports.generation import ReportGenerator
 from engine.core.clock import DAY_US, HOUR_US, SECOND_US, SystemClock, rfc3339
+from tests.kit.cluster import wait_for
 from tests.kit.page_node import PageNode
 
 pytestmark = pytest.mark.slow
@@ -20,6 +21,8 @@ def node(tmp_path_factory):
     with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
         node.create_job("orders")
         add_run(node, "first", END_US - HOUR_US)
+        history = node.door.history
+        wait_for(lambda: history.exported_revision == history.progress.revision, what="an export")
         yield node
 
 
