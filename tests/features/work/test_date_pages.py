@@ -65,7 +65,9 @@ def test_a_repair_can_be_reordered_and_leave_out_a_job_that_ignores_its_date(nod
     next(box for box in app.checkbox if box.label == "Newest first").check()
     app.multiselect[0].select("default/mailer").run()
     assert "mailer" not in app.warning[0].value
-    assert [due[:10] for due in table_of(app, "planned")["Due"]] == [str(following), str(DAY)]
+    later, earlier = table_of(app, "planned")["Due"]
+    assert later.startswith(short_day(following))
+    assert earlier.startswith(short_day(DAY))
     press(app, "Start repair")
     assert len(finish_repairs(node)) == 2
 
