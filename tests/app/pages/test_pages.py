@@ -324,7 +324,7 @@ def test_query_shows_its_rows_until_the_next_query_and_a_bad_one_its_reason(node
     run_query(app, "SELECT TIMESTAMP '2026-11-25 14:30:00' AS moment, 3 AS runs")
     assert_rendered(app)
     assert re.search(r"1 row in \d+ ms", texts(app))
-    assert re.search(r"as of [\d :-]+ UTC", texts(app))
+    assert re.search(r"as of [^.]*\d:\d\d[^.]* UTC", texts(app))
     assert "Times in the history are in UTC" in texts(app)
     sent = len(node.requests("POST", "sql"))
     assert table_of(app.run(), "sql_table")["runs"] == ["3"]

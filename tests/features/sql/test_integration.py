@@ -47,6 +47,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     started = cluster.nodes[0]
     desk = {"name": "desk", "address": f"{started.url}/echo"}  # needed to record incidents
     started.request("POST", "/api/v1/channels", json=desk)
+    started.request("POST", "/api/v1/rates", json={"name": "all", "service": "aws/lambda"})
     past = started.request("POST", "/api/v1/demo?history=90d")["history"]["executions"]
 
     def exported() -> bool:
