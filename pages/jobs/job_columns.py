@@ -75,10 +75,14 @@ class JobList:
         try:
             listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
         except ApiError as error:
-            is_about_sort = any(detail.get("field") == "sort" for detail in error.details)
-            if not is_about_sort or query["sort"] == "name":
+            if "summary" not in query or all(
+                row.get("field") != "summary" for row in error.details
+            ):
                 raise
-            return self._request(query | {"sort": "name"})  # older nodes cannot sort by health
+            # Older nodes can neither count nor sort by health.
+            older = {name: value for name, value in query.items() if name != "summary"}
+            sort = query["sort"].replace(TROUBLE_FIRST, "name")
+            return self._request(older | {"sort": sort})
         return listed
 
     def columns(self) -> list[Column[types.ListedJob]]:
