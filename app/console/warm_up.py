@@ -15,7 +15,7 @@ from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.navigation import ConsolePage, find_pages
-from app.console.session import Console
+from app.console.session import WHO, Console
 from app.console.widgets.format import display_now
 from app.features.advice.plan_calls import request_plan
 
@@ -35,7 +35,8 @@ def console_pages() -> Sequence[ConsolePage]:
 
 def warm_up_node(console: Console) -> None:
     """Once in a session, have the node start its SQL processes and analyses in the background."""
-    if _WARMED in st.session_state or not console.may("execution:read"):
+    may_read = WHO in st.session_state and console.may("execution:read")
+    if _WARMED in st.session_state or not may_read:
         return
     st.session_state[_WARMED] = True
     if _warming.acquire(blocking=False):
@@ -47,6 +48,9 @@ def warm_up_node(console: Console) -> None:
 def _warm_up(client: ApiClient, namespace: str) -> None:
     try:
         send_first_requests(client, namespace)
+    except RuntimeError:
+        if not client.http.is_closed:  # the cache of clients may drop this one at any time
+            raise
     finally:
         _warming.release()
 

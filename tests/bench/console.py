@@ -188,7 +188,7 @@ def installation(source: Path, folder: Path, *, is_large: bool) -> Iterator[str]
         node.stop()
 
 
-def time_menu(url: str, entries: dict[str, str]) -> Iterator[Row]:
+def time_menu(url: str, source: Path, entries: dict[str, str]) -> Iterator[Row]:
     """Measure a first visit, and then each entry twice. Without entries, the menu's are added."""
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright, "--js-flags=")
@@ -208,10 +208,10 @@ def time_menu(url: str, entries: dict[str, str]) -> Iterator[Row]:
         order = [*entries.items()]
         times: dict[str, list[str]] = {name: [] for name in entries}
         for name, path in [*order[1:], order[0]] * 2:
-            took_ms = page.evaluate(_TIME_TO_COMPLETE, url + path)
-            is_missing = page.get_by_role("dialog").filter(has_text="Page not found").count()
-            times[name].append("no such page" if is_missing else f"{took_ms:,.0f} ms")
-            page.keyboard.press("Escape")
+            if source == ROOT or path == "/" or any(source.glob(f"pages/*{path}.py")):
+                times[name].append(f"{page.evaluate(_TIME_TO_COMPLETE, url + path):,.0f} ms")
+            else:
+                times[name] = ["no such page"]
         yield from (Row(f"{name}, first / second", " / ".join(own)) for name, own in times.items())
         yield Row("files of all entries", f"{sum(sizes) / 1e6:.2f} MB in {len(sizes)} requests")
         yield Row("page data of both rounds, uncompressed", f"{sum(frames) / 1e6:.2f} MB")
@@ -231,7 +231,7 @@ def main() -> None:
             tempfile.TemporaryDirectory() as folder,
             installation(source.resolve(), Path(folder), is_large=arguments.large) as url,
         ):
-            for row in time_menu(url, entries):
+            for row in time_menu(url, source, entries):
                 sys.stdout.write(f"  {row.what:<42}{row.figure}\n")
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from app.console.widgets.format import format_time_range
+from app.console.widgets.format import clock, format_time_range
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.charts import charts_of, use_chart
 from tests.kit.fixtures.pages import Pages, pages_of
@@ -106,7 +106,7 @@ def test_url_parameters_set_the_window_and_filters(module_pages: Pages) -> None:
     )
     assert shows_window(at, "14:00", "15:00")
     assert column(at, "lane") == ["default"]
-    assert column(at, "from") == [f"{DAY} 14:12:00"]
+    assert column(at, "from") == [clock(moment("14:12"))]
 
 
 @pytest.mark.parametrize(
