@@ -43,7 +43,10 @@ sql: |
   SELECT job, problem, since, left(detail, 200) AS detail,
     format('{:,} {} action.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need')) AS summary
   FROM problems
-  WHERE job_id NOT IN (SELECT job_id FROM job_versions WHERE change = 'deleted')
+  WHERE job_id NOT IN (
+    SELECT job_id FROM job_versions WHERE change IN ('created', 'deleted')
+    GROUP BY job_id HAVING arg_max(change, raft_index) = 'deleted'
+  )
   ORDER BY rank, size DESC, job
 columns:
   - {name: job, title: Job, unit: text}
