@@ -101,7 +101,7 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
         height=1200,
     )
     camera.take("reports", "reports", height=1300)
-    camera.take("costs", "costs?cost_why=true&cost_group=Job", height=1300)
+    camera.take("costs", "reports?report=costs", height=1300)
     camera.take("marketplace", "marketplace")
     stand_up = node.request("GET", "/api/v1/jobs/default/stand-up")["id"]
     camera.take("upgrade", f"template?job={stand_up}&version=newest")
