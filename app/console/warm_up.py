@@ -17,7 +17,6 @@ from app.client.timeouts import REPORT_TIMEOUT_S
 from app.console.navigation import ConsolePage, find_pages
 from app.console.session import WHO, Console
 from app.console.widgets.format import display_now
-from app.features.advice.plan_calls import request_plan
 
 DELAY_S: Final = 1.0
 """The first page has the node to itself for this long."""
@@ -72,4 +71,5 @@ def send_first_requests(client: ApiClient, namespace: str) -> None:
 def _analyze_schedules(client: ApiClient, namespace: str) -> None:
     if 0 < client.jobs.list(limit=1).first()["total"] <= ANALYZED_JOBS_MAX:
         client.list_recommendations(namespace=namespace or None)
-        request_plan(client, namespace=namespace, allow_cached=True)
+        plan = {"namespace": namespace, "allow_cached": True}
+        client.send("POST", "/api/v1/night/plan", document=plan, timeout=REPORT_TIMEOUT_S)

@@ -30,7 +30,14 @@ from engine.model.resource import FROM_0_1_2, Resource, key_of
 from engine.state.view import View
 
 _OWN_NAMESPACE_ALERTS: Final = frozenset({AlertKind.SUCCEEDED, AlertKind.APPROVAL})
-_CLUSTER_WIDE_REPORTS: Final = ("capacity", "costs", "endpoints", "failures", "reliability", "weekly")
+_CLUSTER_WIDE_REPORTS: Final = (
+    "capacity",
+    "costs",
+    "endpoints",
+    "failures",
+    "reliability",
+    "weekly",
+)
 
 
 def _has_everywhere(actor: str, *permissions: str) -> bool:

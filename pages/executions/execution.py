@@ -15,7 +15,7 @@ from app.client.run_summary import is_workflow_run, progress_words, runs_a_comma
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
-from app.console.widgets.format import exact_time, plain, short_day
+from app.console.widgets.format import local_time, plain, short_day
 from app.console.widgets.layout import empty_state, header, section
 from engine.model.runs.stack import STACK_FILE, is_hidden
 from pages.changes.changes import show_changes
@@ -49,8 +49,8 @@ def render(console: Console) -> None:
         return
     shown = read_shown_run(console, identity)
     execution, work = shown.execution, read_work(console, shown.execution["id"])
-    day = work["date"] if work else exact_time(execution["scheduled_time"], console.zone_of(execution))
-    title = short_day(date.fromisoformat(day.partition(" ")[0]))
+    fired = local_time(execution["scheduled_time"], console.zone_of(execution))
+    title = short_day(date.fromisoformat(work["date"].partition(" ")[0]) if work else fired.date())
     open_job = partial(console.go, "job", id=execution["job_id"])
     parent = execution["job_name"] or execution["job_id"], open_job
     ended_work = None if execution["status"] in OPEN else work

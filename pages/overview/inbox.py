@@ -135,6 +135,5 @@ def _coming_up(console: Console, overview: types.Overview, count: int) -> Elemen
                 parts.toned("" if is_soon else f"{at:%a %-d %b}"),
             )
         )
-    return parts.section(
-        "Coming up", "", *(lines[:count] or [parts.toned("Nothing is scheduled.")])
-    )
+    nothing = None if lines else parts.toned("Nothing is scheduled.")
+    return parts.section("Coming up", "", *lines[:count], nothing)

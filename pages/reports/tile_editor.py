@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias, cast
 
 import streamlit as st
 
@@ -37,7 +37,7 @@ class TileEditor:
         self._stored: Any = self._definitions.read(ref)
         self.namespace: str = self._stored["namespace"]
         self.version = f"{self._stored['created_at']}/{self._stored['version']}"
-        self.parts: list[Part] = self._stored["queries"]
+        self.parts = cast("list[Part]", self._stored["queries"])
 
     @property
     def actions(self) -> dict[str, Callable[[str], None]]:

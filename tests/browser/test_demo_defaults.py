@@ -9,6 +9,7 @@ import os
 import re
 from contextlib import suppress
 from pathlib import Path
+from urllib.parse import urljoin
 
 import psutil
 import pytest
@@ -17,7 +18,7 @@ from playwright.sync_api import Locator, Page, expect
 from analytics.demo import facts
 from app.console.navigation import MENU
 from tests.kit.cluster import ROOT, Node, wait_for
-from tests.kit.console import THEMES, choose_in_menu, idle
+from tests.kit.console import THEMES, choose_in_menu, idle, navigate
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
@@ -54,7 +55,7 @@ class Visitor:
     def open(self, title: str, menu: str = "menu") -> None:
         self.page.locator(f".st-key-{menu}").get_by_role("link", name=title).click()
         current = "menu_current" if menu == "menu" else "tab_current"
-        expect(self.page.locator(f".st-key-{current}")).to_contain_text(title)
+        expect(self.page.locator(f"[class*=st-key-{current}]")).to_contain_text(title)
         self.check(title)
 
     def press(self, name: str, role: str = "button") -> None:
@@ -80,7 +81,7 @@ def test_the_default_views_show_what_was_planted(node: Node, console: str, page:
     page.goto(console)
     visitor = Visitor(page)
     for title in MENU:
-        if title not in ("Insights", "Reports"):  # they follow once the history is analyzed
+        if title not in ("Explore", "Schedules", "Reports"):  # they need the analyses
             visitor.open(title)
     check_links_of_figures(visitor)
 
@@ -93,7 +94,7 @@ def test_the_default_views_show_what_was_planted(node: Node, console: str, page:
     check_explore(visitor)
     check_recommendations(visitor)
     check_plan(visitor)
-    check_other_insights(visitor)
+    check_anomalies(visitor)
     check_weekly_report(visitor)
     manual = (ROOT / "docs/getting-started/demo.md").read_text()
     assert anomalous_jobs() <= set(re.findall(r"`(.+?)`", manual)) - steady_jobs()
@@ -110,7 +111,7 @@ def check_links_of_figures(visitor: Visitor) -> None:
     page.wait_for_url(re.compile("price-feed"))
     idle(page)
     visitor.open("Overview")
-    figure = page.locator(".st-key-figures").get_by_role("link", name=re.compile(r"\d+ failed"))
+    figure = visitor.main.get_by_role("link", name=re.compile(r"^\d+ failed$"))
     failed = re.findall(r"\d+", figure.inner_text())[0]
     figure.click()
     expect(search).to_have_value("")
@@ -118,13 +119,14 @@ def check_links_of_figures(visitor: Visitor) -> None:
 
 
 def check_explore(visitor: Visitor) -> None:
-    visitor.open("Insights")
-    listed = names_in(visitor.card("explore_anomalies"))
-    assert listed >= ANOMALOUS
-    assert listed.isdisjoint(steady_jobs())
-    chart = visitor.card("explore").locator(".js-plotly-plot")
-    expect(chart).to_contain_text("logarithmic scale")
-    expect(chart.locator(".shapelayer path")).to_have_count(0)
+    visitor.open("Explore")
+    changed = visitor.main.locator(".tiles").first
+    assert "index-rebuild" in names_in(changed)
+    assert names_in(changed).isdisjoint(steady_jobs())
+    changed.get_by_role("link", name="index-rebuild").click()
+    expect(visitor.main.locator(".js-plotly-plot")).to_be_visible()
+    visitor.page.go_back()
+    expect(visitor.main.locator(".answer")).to_contain_text("became slower")
 
 
 def check_recommendations(visitor: Visitor) -> None:
@@ -147,38 +149,38 @@ def check_plan(visitor: Visitor) -> None:
     visitor.check("Plan the night")
 
 
-def check_other_insights(visitor: Visitor) -> None:
-    visitor.open("Anomalies", "page_tabs")
+def check_anomalies(visitor: Visitor) -> None:
+    visitor.open("Anomalies")
     for name in ANOMALOUS:
         expect(visitor.main).to_contain_text(name)
-    assert names_in(visitor.main).isdisjoint(steady_jobs())
-    visitor.open("Costs", "page_tabs")
-    expect(visitor.main.get_by_test_id("stMetric").first).to_contain_text("$")
+    assert names_in(visitor.main.locator(".items")).isdisjoint(steady_jobs())
 
 
 def check_weekly_report(visitor: Visitor) -> None:
     visitor.open("Reports")
-    changes = visitor.main.locator("[class*=st-key-section_report_]", has_text="What changed")
+    changes = visitor.main.locator("[class*=st-key-report_tile_]", has_text="What changed")
     changes.scroll_into_view_if_needed()
-    rows = changes.locator("tbody tr")  # the grid is a canvas, with a table for screen readers
+    rows = changes.locator("tbody tr")
     expect(rows.filter(has_text="orders-load")).to_contain_text("Failed once")
     for name in steady_jobs() | EXPORTS:
         expect(rows.filter(has_text=name)).to_have_count(0)
+    visitor.press("Export")
     with visitor.page.expect_download() as download:
-        visitor.press("PDF")
+        visitor.page.get_by_role("button", name="PDF").click()
     assert Path(download.value.path()).read_bytes().startswith(b"%PDF")
 
 
 def check_capacity(visitor: Visitor) -> None:
-    visitor.open("Insights")
-    visitor.press("More")
-    visitor.page.get_by_role("link", name="Capacity").click()
+    navigate(visitor.page, urljoin(visitor.page.url, "/costs"))
+    expect(visitor.main).to_contain_text("$")
+    navigate(visitor.page, urljoin(visitor.page.url, "/capacity_plan"))
     visitor.press("Run simulation")
     expect(visitor.card("capacity_past")).not_to_contain_text("Compare this plan")
     visitor.check("Capacity")
 
 
 def check_forecasts(visitor: Visitor) -> None:
+    visitor.open("Schedules")
     visitor.open("Forecasts", "page_tabs")
     choose_in_menu(visitor.page, "Train now")
     expect(visitor.main).to_contain_text(re.compile("Training has been in progress|held-out"))

@@ -11820,7 +11820,7 @@ class Trend(TypedDict):
     times: list[str]
     values: list[float]
     value: float
-    """The median of the values, or of those during the anomaly."""
+    """The median of the values, or of the anomaly's latest ones."""
     anomaly_id: str
     """Empty if the measure has no anomaly."""
     since: str | None

@@ -124,7 +124,7 @@ def test_a_template_is_not_withdrawn_or_published_over_a_newer_version(node: Pag
 
 
 @pytest.mark.parametrize(
-    "label", ["Resolve", "Mute", "Not an anomaly", "Expected this time only", "Undo feedback"]
+    "label", ["Resolve", "Mute", "Not an anomaly", "This is expected", "Undo feedback"]
 )
 def test_another_users_decision_on_an_anomaly_is_not_overwritten(
     node: PageNode, label: str
@@ -135,7 +135,7 @@ def test_another_users_decision_on_an_anomaly_is_not_overwritten(
     if has_feedback := label == "Undo feedback":
         findings.give_feedback(finding.id, {"feedback": "expected"})
     at = node.pages.open_part(
-        "anomalies.anomalies", "_action_buttons", shown := findings.read(finding.id), ""
+        "anomalies.responses", "response_buttons", shown := findings.read(finding.id), None
     )
     if has_feedback:
         findings.update_status(finding.id, "reopen")

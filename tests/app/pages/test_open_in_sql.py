@@ -13,7 +13,7 @@ from analytics.charts.units import milliseconds
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.charts import charts_of, use_chart
 from tests.kit.fixtures.pages import links
-from tests.kit.page_node import PageNode, assert_rendered, texts
+from tests.kit.page_node import PageNode, assert_rendered, press, texts
 from tests.kit.panels import panel_params, panel_texts
 from tests.kit.tables import table_of, tables_of
 
@@ -64,6 +64,11 @@ def open_page(node: PageNode, name: str, **params: str) -> tuple[AppTest, list[A
     return at, [rows(node, link) for link in links(at, "Open in SQL")]
 
 
+def open_explore(node: PageNode, **params: str) -> tuple[AppTest, list[Any]]:
+    press(node.pages.open("explore.explore", **RANGE, **params), "Open in SQL")
+    return node.pages.open("explore.explore", **RANGE, **params), rows(node, node.pages.went[-1][1])
+
+
 def open_report(node: PageNode, **params: str) -> tuple[AppTest, list[Any]]:
     at = node.pages.open("reports.reports", **RANGE, **params)
     assert_rendered(at)
@@ -105,14 +110,14 @@ def test_statistics(node: PageNode) -> None:
 @pytest.mark.parametrize("scope", [{"ns": "shop"}, {"view_jobs": OTHER}, {"view_tag": TAG}])
 def test_explore(node: PageNode, scope: dict[str, str]) -> None:
     view = {"view_kind": "bars", "view_measure": "runs", "view_by": "tag:owner"}
-    at, ((row,),) = open_page(node, "explore.explore", **view, **scope)
+    at, (row,) = open_explore(node, **view, **scope)
     (bars,) = traces(at, 0)
     assert (bars["x"], bars["y"], row["value"]) == ([row["series"]], [RUNS_IN_RANGE], RUNS_IN_RANGE)
 
 
 def test_explore_has_the_costs_of_the_costs_page(node: PageNode) -> None:
     _, ((job,),) = open_page(node, "costs.cost_details", ns="shop")
-    at, (intervals,) = open_page(node, "explore.explore", ns="shop", view_measure="cost")
+    at, intervals = open_explore(node, ns="shop", view_measure="cost")
     drawn = sum(value or 0 for value in traces(at, 0)[0]["y"])
     assert [drawn, sum(row["value"] for row in intervals)] == pytest.approx([job["cost"]] * 2, 1e-3)
 

@@ -85,4 +85,7 @@ def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
 
     team = {"name": "sales", "namespaces": ["shop"]}
     pages.client.request("POST", "/api/v1/teams", document=team)
-    assert sorted(table_of(pages.open("costs.cost_details"), "cost_table")["Team"]) == ["No team", "sales"]
+    assert sorted(table_of(pages.open("costs.cost_details"), "cost_table")["Team"]) == [
+        "No team",
+        "sales",
+    ]

@@ -22,6 +22,7 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
+from tests.kit.panels import panel_params
 from tests.kit.tables import Table, table_of
 
 pytestmark = pytest.mark.slow
@@ -156,8 +157,8 @@ def test_a_row_and_the_job_page_show_an_anomaly_and_all_recent_runs(node: PageNo
     ((bars,),) = row.parts("Recent runs")
     assert {bar["link"]["params"]["id"] for bar in bars["bars"]} == set(runs)
     assert bars["text"].startswith("1 of the last 2 runs succeeded")
-    press(node.pages.open("jobs.job", id=job["id"]), "Open the anomaly")
-    assert node.pages.went[-1] == ("anomalies", {"finding": finding.id})
+    page = node.pages.open("jobs.job", id=job["id"])
+    assert panel_params(page, "Open the anomaly") == [{"finding": finding.id}]
 
 
 def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
@@ -308,8 +309,7 @@ def test_overview_shows_the_target_the_last_error_and_who_is_alerted(node: PageN
     assert_rendered(app)
     for expected in (job["webhook"]["url"], "disk full", "No alerts are sent", "02:30 on "):
         assert expected in texts(app)
-    press(app, "Open the run")
-    assert node.pages.went[-1] == ("execution", {"id": run})
+    assert panel_params(app, "Open the run") == [{"id": run}]
 
     node.finished_run(job, AttemptOutcome.SUCCESS)
     for namespace in ("summary", "unrelated"):
