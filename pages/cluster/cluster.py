@@ -185,13 +185,11 @@ def _live(console: Console) -> None:
             icon=":material/hourglass_top:",
         )
     row = st.columns(4)
-    row[0].metric("Leader", status["leader"] or "none", border=True, height="stretch")
+    row[0].metric("Leader", status["leader"] or "none")
     row[1].metric(
         "Election term",
         status["term"],
         help="Increases with each leader election.",
-        border=True,
-        height="stretch",
     )
     row[2].metric(
         "Log index",
@@ -200,8 +198,6 @@ def _live(console: Console) -> None:
         help="The number of changes that this node has applied from the replicated Raft log.",
         delta_color="gray",
         delta_arrow="off",
-        border=True,
-        height="stretch",
     )
     row[3].metric(
         "Run history",
@@ -209,8 +205,6 @@ def _live(console: Console) -> None:
         f"{history['lag_entries']:,} log entries behind",
         delta_color="orange" if history["lag_entries"] > 1000 else "gray",
         delta_arrow="off",
-        border=True,
-        height="stretch",
     )
     if history.get("oldest"):
         st.caption(

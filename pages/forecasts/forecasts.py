@@ -8,22 +8,24 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal
 from zoneinfo import ZoneInfo
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.model_charts import calibration_chart, forecast_chart, load_chart
+from analytics.charts.units import format_cell
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.panel import panel
 from app.console.panel.parts import answer
 from app.console.session import Console, show_error
 from app.console.table import (
+    Cell,
     Column,
     Link,
     badge,
     chosen_id,
     lines,
+    static_table,
     table,
     text,
     when,
@@ -478,20 +480,19 @@ def _model(console: Console, identity: str) -> None:
         )
         algorithm = model["algorithm"] or "no algorithm"
         st.caption(plain(f"{algorithm} · {model['rows']:,} rows · data from {data}"))
-        versions = pd.DataFrame(
-            {
-                "version": [version["version"] for version in model["versions"]],
-                "trained": [
-                    clock(version["trained_at"], console.zone) for version in model["versions"]
-                ],
-                "verdict": [_verdict_label(version) for version in model["versions"]],
-                **{
-                    name: [version["metrics"].get(name) for version in model["versions"]]
-                    for name in model["metrics"]
-                },
-            }
-        )
-        alt_text = f"{counted(len(versions), 'version')} of this model, the newest first"
-        st.dataframe(versions, hide_index=True, key="model_versions", alt=alt_text)
+        versions: dict[str, list[Cell]] = {
+            "version": [version["version"] for version in model["versions"]],
+            "trained": [
+                clock(version["trained_at"], console.zone) for version in model["versions"]
+            ],
+            "verdict": [_verdict_label(version) for version in model["versions"]],
+            **{
+                name: [
+                    format_cell(each["metrics"].get(name), "exact") for each in model["versions"]
+                ]
+                for name in model["metrics"]
+            },
+        }
+        static_table(versions, key="model_versions", noun="version")
         if model["job_id"] and st.button("Show job forecast", icon=":material/work:"):
             console.go("forecasts", job=model["job_id"])

@@ -6,11 +6,11 @@ import json
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.table import Cell, static_table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import section
@@ -50,17 +50,14 @@ def canary_card(console: Console, job: types.Job) -> None:
 
 
 def _versions_table(before: types.CanarySide, new: types.CanarySide) -> None:
-    sides = pd.DataFrame(
-        {
-            "version": [side["version"] for side in (before, new)],
-            "runs": [side["runs"] for side in (before, new)],
-            "failed": [side["failed"] for side in (before, new)],
-            "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
-            "usual duration": [_interval(side["median_ms"], 1, "ms") for side in (before, new)],
-        }
-    )
-    alt_text = f"The runs of versions {before['version']} and {new['version']}"
-    st.dataframe(sides, hide_index=True, key="canary_sides", alt=alt_text)
+    sides: dict[str, list[Cell]] = {
+        "version": [side["version"] for side in (before, new)],
+        "runs": [side["runs"] for side in (before, new)],
+        "failed": [side["failed"] for side in (before, new)],
+        "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
+        "usual duration": [_interval(side["median_ms"], 1, "ms") for side in (before, new)],
+    }
+    static_table(sides, key="canary_sides", noun="version")
 
 
 def _describe_progress(canary: types.Canary, zone: str) -> str:

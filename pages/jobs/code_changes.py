@@ -8,6 +8,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.table import static_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.core.english import counted
@@ -40,14 +41,14 @@ def code_changes(console: Console, earlier: types.JobVersion, newest: types.JobV
         st.caption(f"{counted(len(files), 'file')} and {counted(len(packages), 'package')} differ.")
         _files(files, f"changes_{earlier['version']}_{newest['version']}")
         if packages:
-            st.dataframe(
+            static_table(
                 {
                     "Package": [package["name"] for package in packages],
                     f"Version {earlier['version']}": [p["before"] or "–" for p in packages],
                     f"Version {newest['version']}": [p["after"] or "–" for p in packages],
                 },
-                hide_index=True,
-                alt="The packages that differ",
+                key="changed_packages",
+                noun="package",
             )
 
 

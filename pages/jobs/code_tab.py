@@ -11,6 +11,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.table import static_table
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
@@ -106,10 +107,10 @@ def _packages(code: types.JobCode) -> None:
     packages = code["packages"]
     with section("Packages", f"{len(packages):,} locked" if packages else "", key="packages"):
         if packages:
-            st.dataframe(
+            static_table(
                 {"Package": [*packages], "Version": [*packages.values()]},
-                hide_index=True,
-                alt="The locked version of each package",
+                key="locked_packages",
+                noun="package",
             )
         else:
             st.caption("The code declares no Python packages, so it uses those of the machine.")

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.saving import apply_plan
 from app.console.session import Console
+from app.console.table import static_table
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import fire_times, plain
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -48,9 +47,8 @@ def show_times(plan: types.JobPlan, zone: str) -> None:
     """Show the next fire times of a planned job, if it has a schedule."""
     if preview := plan["preview"]:
         st.markdown(f"**{plain(preview['words'])}**")
-        table = pd.DataFrame(fire_times(preview["next"], preview["timezone"], zone))
-        alt_text = f"The next {counted(len(table), 'scheduled time')}"
-        st.dataframe(table, hide_index=True, key="plan_next", alt=alt_text)
+        times = fire_times(preview["next"], preview["timezone"], zone)
+        static_table(times, key="plan_next", noun="scheduled time")
         if preview["clock_change"]:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")
 

@@ -54,7 +54,7 @@ def run_statistics(console: Console, job: types.Job) -> None:
         open_in_sql(console, runs.sql(console, TOTALS))
     period = replace(period, zone=console.zone_of(job))
     for key, fields in VIEWS.items():
-        with st.container(border=True, key=f"card_{key}", gap="xsmall"):
+        with st.container(key=f"section_{key}", gap="xsmall"):
             view_chart(console, ChartSpec(RunView(jobs=[job["id"]], **fields), period), key=key)
     if stats.get("metrics"):
         draw_series(console, job, read_series(console, job["id"], period))

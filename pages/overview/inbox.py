@@ -72,15 +72,17 @@ def _answer(situation: Situation, problems: Sequence[Problem]) -> Element:
 
 
 def _row(console: Console, problem: Problem, actions: Sequence[Action[Problem]]) -> Element:
-    notes, entries = [problem.details], []
+    notes, entries, cause = [problem.details], [], parts.code(problem.cause)
     if incident := problem.incident:
         cache = st.session_state.setdefault("_prior_changes", {})
         notes.append(prior_change(console, incident, cache))
         entries = [
             parts.button(a.label, a.label, problem.id) for a in actions if a.applies(problem)
         ]
-        if run := incident["execution_id"]:
-            entries.append(parts.link_button("Open the run", Link("execution", {"id": run})))
+        if cause and (run := incident["execution_id"]):
+            cause = parts.link(Link("execution", {"id": run}), cause, look="quiet")
+    elif cause:
+        cause = parts.link(problem.link, cause, look="quiet")
     words = " · ".join(filter(None, notes))
     separator = " · " if problem.cause and words else ""
     tooltip = f"{problem.cause}{separator}{words}"
@@ -89,7 +91,7 @@ def _row(console: Console, problem: Problem, actions: Sequence[Action[Problem]])
     since = ago(problem.since, display_now()) if problem.since else ""
     return parts.item(
         element("span", title, " ", parts.toned(namespace), title=problem.title),
-        element("span", parts.code(problem.cause), separator, words, title=tooltip),
+        element("span", cause, separator, words, title=tooltip),
         parts.toned(since, tooltip=clock(problem.since, console.zone)),
         parts.menu(f"Actions for {problem.title}", *entries),
         parts.link_button(problem.action, problem.link),

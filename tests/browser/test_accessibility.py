@@ -71,6 +71,8 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "replay?id={execution}&step=5&breakpoint=3&watch=attempt",
         "timeline",
         "explore",
+        "explore?view_kind=series",
+        "notifications",
         "live",
         "channels",
         "rules",

@@ -88,14 +88,14 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     page.wait_for_url("**/jobs?ns=billing")
     idle(page)
     page.locator(".st-key-menu").get_by_role("link", name="Overview").click()
-    expect(page.locator(".st-key-figures")).to_be_visible()
+    expect(page.get_by_role("heading", name="Coming up")).to_be_visible()
     assert page.url.endswith("?ns=billing")
     idle(page)
     page.get_by_role("button", name="New job").click()
     expect(page.get_by_text("in the namespace billing")).to_be_visible()
     idle(page)
     page.go_back()
-    expect(page.locator(".st-key-figures")).to_be_visible()
+    expect(page.get_by_role("heading", name="Coming up")).to_be_visible()
     assert page.url.endswith("/?ns=billing")
 
 

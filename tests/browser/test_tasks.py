@@ -20,7 +20,7 @@ from playwright.sync_api import Page, expect
 from tests.browser.test_console import accessibility_violations, fill
 from tests.contract.importers import kubernetes
 from tests.kit.cluster import Cluster, Node, job, wait_for
-from tests.kit.console import idle, navigate
+from tests.kit.console import choose_in_menu, idle, navigate
 from tests.kit.mailbox import mailbox
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
@@ -51,6 +51,12 @@ class User:
         """Click the first element that has a role and a name, apart from its icon or shortcut."""
         pattern = re.compile(f"(^| ){name}( |$)") if isinstance(name, str) else name
         self.click_on(self.page.get_by_role(role, name=pattern).first)
+
+    def choose(self, entry):
+        """Choose an entry of the menu of rare actions in the page's header."""
+        idle(self.page)
+        choose_in_menu(self.page, entry)
+        self._clicks += 2
 
     def click_on(self, element):
         element.wait_for()
@@ -177,9 +183,9 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
     first_url = node.url + node.request("POST", "/api/v1/bins", json={"name": "a"})["capture_path"]
     working_url = f"{node.url}/echo"
     urls = {"http": first_url, "http-2": f"{working_url}?status=404", "http-3": working_url}
-    with user.task(clicks=12) as page:
-        user.click("link", "Workflows")
-        user.click("button", "New workflow")
+    with user.task(clicks=13) as page:
+        user.click("link", "Jobs")
+        user.choose("New workflow")
         expect(page.get_by_label("YAML")).to_contain_text("nodes: {}")
         user.type("Name", "three-steps")
         for name, url in urls.items():
@@ -208,8 +214,9 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
 
 def test_start_a_job_from_a_webhook(user: User, node: Node) -> None:
     node.request("POST", "/api/v1/jobs", json=job("deploy", f"{node.url}/echo", schedule="@yearly"))
-    with user.task(clicks=5) as page:
-        user.click("link", "Events")
+    with user.task(clicks=6) as page:
+        user.click("link", "Jobs")
+        user.click("link", "Triggers")
         user.click("button", "New trigger")
         user.click("combobox", "Job to start")
         user.click("option", re.compile("deploy"))
@@ -222,18 +229,18 @@ def test_start_a_job_from_a_webhook(user: User, node: Node) -> None:
 
 
 def test_import_a_crontab(user: User, tmp_path: Path) -> None:
-    with user.task(clicks=4) as page:
+    with user.task(clicks=5) as page:
         user.click("link", "Jobs")
-        user.click("button", "Import")
+        user.choose("Import jobs")
         user.upload(tmp_path / "small.crontab", CRONTAB)
         user.click("button", "Import 3 jobs")
         expect(page.get_by_role("link", name="default/digest.sh-4")).to_be_visible()
 
 
 def test_import_a_kubernetes_cronjob(user: User, node: Node, tmp_path: Path) -> None:
-    with user.task(clicks=5) as page:
+    with user.task(clicks=6) as page:
         user.click("link", "Jobs")
-        user.click("button", "Import")
+        user.choose("Import jobs")
         user.upload(tmp_path / "cronjob.yaml", kubernetes.many(1))
         expect(page.get_by_role("button", name="Import 1 job")).to_be_disabled()
         user.click("button", "Add connection")
@@ -246,8 +253,9 @@ def test_import_a_kubernetes_cronjob(user: User, node: Node, tmp_path: Path) -> 
 
 
 def test_give_a_user_read_access_to_a_namespace(user: User, node: Node) -> None:
-    with user.task(clicks=6) as page:
+    with user.task(clicks=7) as page:
         user.click("link", "Settings")
+        user.click("link", "Access")
         expect(page.get_by_text("Logins are off").first).to_be_visible()
         user.click("button", "Give access")
         form = page.get_by_role("dialog", name="Give access")
@@ -267,7 +275,7 @@ def test_give_a_user_read_access_to_a_namespace(user: User, node: Node) -> None:
 
 def test_set_up_a_nightly_backup(user: User, node: Node) -> None:
     with user.task(clicks=4) as page:
-        user.click("link", "Cluster")
+        user.click("link", "Settings")
         user.click("link", "Backups")
         user.click("button", "New backup")
         user.click("button", "Create")
@@ -289,8 +297,7 @@ def test_install_a_template(user: User, node: Node) -> None:
 
 
 def test_replay_a_run(user: User, ended: dict[str, str]) -> None:
-    with user.task(clicks=2) as page:
-        user.click("link", "Runs")
+    with user.task(clicks=1) as page:
         user.click("link", "Replay")
         expect(page.locator(".st-key-section_replay_step")).to_contain_text("503")
         idle(page)
@@ -313,9 +320,8 @@ def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node:
     if get(node, "jobs/default/false")["enabled"]:
         wait_for(lambda: get(node, "incidents?job_id=false")["total"], what="its incident opens")
     with user.task(clicks=0) as page:
-        row = page.get_by_role("row", name="false failed")
-        user.tab_to(row)
-        user.tab_to(row.get_by_role("link", name="exit status 1"), "ArrowRight")
+        row = page.locator(".item", has_text="false failed")
+        user.tab_to(row.get_by_role("link", name="exit status 1"))
         page.keyboard.press("Enter")
         expect(page.locator(".st-key-run_outcome")).to_contain_text("exit status 1")
 
@@ -324,21 +330,22 @@ def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node:
 def test_find_out_what_got_slower(user: User) -> None:
     with user.task(clicks=2) as page:
         assert not accessibility_violations(page)
-        user.click("link", re.compile("have anomalies"))
-        page.wait_for_url("**/anomalies")
-        expect(page.get_by_role("main")).to_contain_text("index-rebuild")
-        expect(page.get_by_role("main")).to_contain_text(re.compile(r"\d min, since \d"))
+        user.click("link", "Explore")
+        tile = page.locator(".tile", has_text="index-rebuild")
+        expect(tile).to_contain_text(re.compile(r"\d min\s*\+\d+% since \d"))
 
 
-def explore(user, chart, **choices):
-    """Choose a type of chart and other options on the Explore page."""
-    if chart:
-        user.click("radio", chart)
+def explore(user, **choices):
+    """Choose options on the Explore page."""
     for label, option in choices.items():
         idle(user.page)
+        if label == "Jobs":
+            user.click("button", "all jobs")
+            idle(user.page)
         user.page.get_by_role("combobox", name=label.replace("_", " ")).fill(option)
         user.click("option", re.compile(f"(^|/){option}$".replace("/", r"\/")))
         user.page.keyboard.press("Escape")
+        user.page.get_by_role("heading", name="Explore").click(force=True)  # closes a menu
     idle(user.page)
 
 
@@ -354,8 +361,9 @@ def drag_over_chart(page, start, end):
 @pytest.mark.usefixtures("company")
 def test_find_out_why_some_runs_are_slow(user: User) -> None:
     with user.task(clicks=3) as page:
-        user.click("link", "Insights")
-        explore(user, "Distribution", Jobs="margin-report")
+        user.click("link", "Explore")
+        user.click("link", "margin-report")
+        explore(user, Chart="distribution")
         expect(page.get_by_role("main")).to_contain_text(re.compile(r"distribution\s+\d\d runs"))
         drag_over_chart(page, (0.33, 0.5), (0.999, 0.5))
         differences = page.locator(".st-key-section_differences")
@@ -367,8 +375,9 @@ def test_find_out_why_some_runs_are_slow(user: User) -> None:
 @pytest.mark.usefixtures("company")
 def test_find_the_loads_without_rows(user: User) -> None:
     with user.task(clicks=6) as page:
-        user.click("link", "Insights")
-        explore(user, "", Jobs="demo-data/orders-load", Measure="rows")
+        user.click("link", "Explore")
+        explore(user, Measure="rows")
+        user.click("link", "orders-load")
         expect(page.get_by_role("main")).to_contain_text("rows of each run")
         drag_over_chart(page, (0.7, 0.5), (0.9999, 0.5))
         page.wait_for_url("**/explore?*until=*")
@@ -380,13 +389,13 @@ def test_find_the_loads_without_rows(user: User) -> None:
 
 @pytest.mark.usefixtures("company")
 def test_find_the_slowest_hour_and_whether_it_also_fails(user: User) -> None:
-    with user.task(clicks=5) as page:
-        user.click("link", "Insights")
-        explore(user, "Bars", Jobs="report-build", Group_by="hour")
+    with user.task(clicks=6) as page:
+        user.click("link", "Explore")
+        explore(user, Chart="bars", Jobs="report-build", Group_by="hour")
         expect(
             page.get_by_label(re.compile(r"median at most [\d.]+ min \(1[56]:00\)"))
         ).to_be_visible()
-        explore(user, "", Measure="Failure rate")
+        explore(user, Measure="Failure rate")
         expect(page.get_by_label(re.compile(r"rate at most [\d.]+% \(1[56]:00\)"))).to_be_visible()
 
 
@@ -409,6 +418,7 @@ def test_chart_a_query_and_get_a_pdf_and_a_workbook(user: User) -> None:
         query = "SELECT namespace, count(*) AS runs FROM executions GROUP BY ALL"
         page.get_by_role("textbox", name="Query", exact=True).fill(query)
         user.click("button", "Run")
+        user.click("button", "Export")
         with page.expect_download() as pdf:
             user.click("button", "PDF")
         with page.expect_download() as workbook:
@@ -420,7 +430,9 @@ def test_chart_a_query_and_get_a_pdf_and_a_workbook(user: User) -> None:
 
 @pytest.mark.usefixtures("company")
 def test_view_costs(user: User) -> None:
-    with user.task(clicks=2) as page:
-        user.click("link", "Insights")
-        user.click("link", "Costs")
-        expect(page.get_by_test_id("stMetric").first).to_contain_text(re.compile(r"\$\d"))
+    with user.task(clicks=3) as page:
+        user.click("link", "Reports")
+        user.click("button", "Weekly operations")
+        user.click("menuitem", "Costs")
+        expect(page.get_by_role("heading", name="Needs action")).to_be_hidden()
+        expect(page.locator(".figure").first).to_contain_text(re.compile(r"\$\d"))

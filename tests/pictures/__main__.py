@@ -73,8 +73,7 @@ class Camera:
 
 
 def plan_night(page: Page) -> None:
-    page.get_by_role("button", name="Plan", exact=True).click()
-    page.get_by_text("The busiest night").wait_for(timeout=60_000)
+    page.get_by_role("button", name="Apply the plan").wait_for(timeout=60_000)
 
 
 def save_screenshot(png: bytes, file: Path) -> None:
@@ -98,7 +97,7 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
         "herd",
         "schedules?schedules_view=Plan+the+night&ns=demo&schedules_off=true",
         plan_night,
-        height=1200,
+        height=900,
     )
     camera.take("reports", "reports", height=1300)
     camera.take("costs", "reports?report=costs", height=1300)

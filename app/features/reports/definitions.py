@@ -31,6 +31,8 @@ from engine.timing.time_ranges import previous_period
 
 KIND: Final = "report"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
+_UNRESERVED: Final = ("costs", "endpoints")
+"""The built-in reports that 0.1.4 did not have. An extension's report of such a name wins."""
 
 
 class Definition(NamedTuple):
@@ -72,6 +74,8 @@ def find_definition(view: View, ref: str) -> Definition | None:
     Raises:
         InvalidDocument: one of the report's queries does not exist.
     """
+    if ref in _UNRESERVED and ref in kinds.names():
+        return None
     namespace, _, name = ref.rpartition("/")
     resource = view.resource(f"{KIND}/{ref}") if namespace else None
     spec = ReportSpec.model_validate(resource.body) if resource else _built_in_reports().get(ref)

@@ -20,6 +20,11 @@ from engine.timing.moments import parse_moment
 
 KIND: Final = "query"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "queries"
+_UNRESERVED: Final = (
+    *("cost-by-day", "cost-by-job", "cost-by-namespace", "cost-totals"),
+    *("endpoint-totals", "runs-by-endpoint"),
+)
+"""The built-in queries that 0.1.4 did not have. A user's query may have such a name, and wins."""
 
 
 class Query(NamedTuple):
@@ -67,6 +72,11 @@ def built_in_names() -> tuple[str, ...]:
     return tuple(path.stem for path in sorted(FOLDER.glob("*.yaml")))
 
 
+def is_reserved(name: str) -> bool:
+    """Return whether a name always means a built-in query."""
+    return name in built_in_names() and name not in _UNRESERVED
+
+
 def stored_queries(view: View) -> list[Query]:
     """Return the users' queries, oldest first. A resource hides an earlier release's query."""
     resources = [*map(as_resource, view.saved_queries())]
@@ -85,10 +95,10 @@ def find_query(view: View, ref: str) -> Query | None:
 
     An earlier release's query keeps its name, even if a built-in one has it now.
     """
-    if ref in built_in_names() and not view.saved_query(ref):
+    if is_reserved(ref) and not view.saved_query(ref):
         return built_in_query(ref)
     stored = (query for query in stored_queries(view) if ref in (query.ref, query.resource.name))
-    return next(stored, None)
+    return next(stored, None) or (built_in_query(ref) if ref in built_in_names() else None)
 
 
 def built_in_query(name: str) -> Query:

@@ -25,7 +25,7 @@ from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.sql import saved_queries
-from app.features.sql.saved_queries import KIND, all_queries, built_in_names, find_query
+from app.features.sql.saved_queries import KIND, all_queries, find_query, is_reserved
 from app.features.sql.schemas import Queries, QueryDeleted, QueryRequest, QueryRun, SqlRows
 from app.features.sql.schemas import Query as QueryShape
 from app.features.sql.sql_query import QUERY_OPTIONS, parse_sql_query, run_sql_query
@@ -79,7 +79,7 @@ async def create_query(request: Request, key: Key, comment: Comment = "") -> Rep
     document = await read_object(request)
     name, namespace = str(document.get("name")), document.get("namespace") or "default"
     view = services_of(request).view
-    if name in built_in_names():
+    if is_reserved(name):
         raise _built_in_error(name, "changed")
     if (earlier := view.saved_query(name)) and earlier.namespace == namespace:
         raise Refusal("CONFLICT", f"there is a saved query {name} already")

@@ -41,6 +41,7 @@ PERMITTED = re.compile(
     r"(Last|Previous|This|Zoom|Open|All|Compare) .*|Apply range|Earlier|Later|Now|Include today"
     r"|Clear|Clear selection|Refresh|Export|Back to list|Replay|Run simulation|Create key"
     r"|Copy as pandas|Explore|Timeline|Outstanding work|Show precision"
+    r"|Analyze one job|Change the plan's options"
     r"|Permalink|New query|Run|Explain|Analyze"
     r"|Show work by day|Explore the runs|Show the event log|\*\*.*|:\w+(-badge)?\[.*"
 )

@@ -16,6 +16,7 @@ from tests.kit.fixtures.pages import Pages
 from tests.kit.language_model import KEY, language_model
 from tests.kit.page_node import press
 from tests.kit.served import ServedNode
+from tests.kit.tables import tables_of
 
 URL = "https://example.com/run"
 AT_NIGHT = "0 2 * * *"
@@ -127,5 +128,5 @@ def test_question_fills_the_sql_editor_without_running_it(
     text_input(at, "Ask in your own words").set_value("which jobs failed yesterday?").run()
     assert at.session_state["sql_text"].startswith("-- which jobs failed yesterday?\nSELECT")
     assert any(caption.value.startswith("Read as") for caption in at.caption)
-    assert not at.dataframe
+    assert "plan_next" not in tables_of(at)
     assert "Running" not in markdown(at)

@@ -13,6 +13,7 @@ from tests.kit.page_node import assert_rendered, press, unescaped_texts
 from tests.kit.programs import require_program
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.result_files import COPY, FIGURE, display, image, leave_files, notebook, parquet
+from tests.kit.tables import table_of
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -237,13 +238,16 @@ def test_code_is_shown_compared_and_marked(project, pages, tmp_path, monkeypatch
     assert_rendered(app)
     assert [code.value for code in app.code] == ["echo two"]
     assert f"commit {commit} with uncommitted changes" in unescaped_texts(app)
-    assert app.dataframe[0].value.to_numpy().tolist() == [["tiny", "2.0"]]
+    assert [table_of(app, "locked_packages")[name] for name in ("Package", "Version")] == [
+        ["tiny"],
+        ["2.0"],
+    ]
     assert "a binary file" in unescaped_texts(app.selectbox(key="code_file").select("a.bin").run())
 
     app = pages.open("jobs.job", id=job, job_tab="Versions")
     assert_rendered(app)
     assert "-echo one\n+echo two" in unescaped_texts(app)
-    assert app.dataframe[0].value.to_numpy().tolist() == [["tiny", "1.0", "2.0"]]
+    assert table_of(app, "changed_packages").data["rows"][0]["cells"] == ["tiny", "1.0", "2.0"]
     assert not app.button(key="job_rollback").disabled
 
     charts = charts_of(pages.open("jobs.job", id=job))

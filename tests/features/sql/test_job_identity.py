@@ -85,3 +85,12 @@ async def test_questions_identify_jobs_and_count_runs_as_the_statistics_do(post)
         (counts,) = await ask(f"how many runs did {name} have in the past 6 days?")
         assert counts["runs"] == 3, name
     assert [row["runs"] for row in await ask("how many runs per job?")] == [3, 3, 3]
+
+
+async def test_a_users_query_keeps_a_name_that_a_later_built_in_one_has(client):
+    path = "/api/v1/queries/cost-by-job"
+    assert (await client.get(path)).json()["data"]["built_in"]
+    own = {"name": "cost-by-job", "sql": "SELECT 1 AS mine"}
+    assert (await client.post("/api/v1/queries", json=own)).status_code == 201
+    assert (await client.get(path)).json()["data"]["sql"] == own["sql"]
+    assert (await client.delete(path)).is_success
