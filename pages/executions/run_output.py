@@ -42,7 +42,7 @@ def _output(console: Console, execution: types.ExecutionDetail) -> None:
     identity, has_log = execution["id"], _has_log(execution)
     attempts = {attempt["attempt"]: attempt for attempt in execution.get("attempts_detail", [])}
     running = [execution["attempts"]] if execution["status"] == "running" else []
-    with st.container(key="card_output", gap="xsmall"):
+    with st.container(key="section_output", gap="xsmall"):
         toolbar = st.container(horizontal=True, vertical_alignment="center")
         with toolbar:
             st.markdown("**Output**" if has_log else "**Response**", width="stretch")

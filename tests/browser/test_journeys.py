@@ -43,7 +43,7 @@ def broken(node: Node) -> str:
 def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> None:
     page.goto(console)
     idle(page)
-    page.get_by_role("row", name="nightly-load failed").get_by_role("link").last.click()
+    page.locator(".item", has_text="nightly-load failed").get_by_role("link").first.click()
     page.wait_for_url("**/execution?id=*")
     idle(page)
     expect(page.get_by_text("HTTP 503").first).to_be_visible()

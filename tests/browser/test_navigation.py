@@ -109,7 +109,7 @@ def test_a_live_event_does_not_cancel_a_navigation(console: str, private_page: P
     idle(page)
     page.evaluate(f"url => {{ ({GO_TO})(url); live.onmessage() }}", f"{console}/again")
     idle(page)
-    expect(page.locator(".st-key-head_Conflicts")).to_be_visible()
+    expect(page.locator(".st-key-empty_again")).to_be_visible()
 
 
 def test_a_job_does_not_open_on_the_tab_of_another(node: Node, console: str, page: Page) -> None:

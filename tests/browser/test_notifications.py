@@ -39,12 +39,14 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
 ) -> None:
     page = private_page  # its size changes
     with mailbox() as box:
-        page.goto(f"{console}/notifications")
+        page.goto(f"{console}/notifications?new=channel")
         idle(page)
         fill(page, "Recipients ∗", "ops@example.com")
         fill(page, "SMTP server ∗", "127.0.0.1")
         fill(page, "Port", str(box.port))
         page.get_by_role("button", name="Save", exact=True).click()
+        wait_for(lambda: node.request("GET", "/api/v1/channels")["channels"], what="the channel")
+        page.goto(f"{console}/notifications")
         expect(page.get_by_text("No incidents")).to_be_visible()
         idle(page)
 
@@ -71,8 +73,9 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
         page.set_viewport_size({"width": 390, "height": 800})
         page.goto(console)
         idle(page)
-        row = page.get_by_role("row", name="backup failed")
+        row = page.locator(".item", has_text="backup failed")
+        row.get_by_label("Actions for").press("Enter")
         expect(row.get_by_role("button", name="Repair")).to_be_in_viewport(ratio=1)
-        row.press("s")
+        row.get_by_role("button", name="Snooze").press("Enter")
         page.get_by_role("button", name="Snooze 1 incident").press("Enter")
         wait_for(lambda: node.request("GET", "/api/v1/incidents")["incidents"][0]["snoozed_until"])

@@ -77,7 +77,9 @@ def test_palette_shows_times_in_the_chosen_zone(
     page.get_by_role("button", name="Search").click()
     page.get_by_role("combobox", name="Search").fill("export failed since:2020-01-01")
     expect(page.get_by_role("option").first).to_contain_text(f"failed · {clock(scheduled, zone)}")
-    expect(page.get_by_role("button", name=f"Without since 2020-01-01 {since}")).to_be_visible()
+    expect(
+        page.get_by_role("button", name=f"Without since Wed 1 Jan 2020, {since}")
+    ).to_be_visible()
 
 
 def test_palette_reports_no_results_and_closes_on_escape(console: str, page: Page) -> None:

@@ -432,7 +432,7 @@ def test_chart_a_query_and_get_a_pdf_and_a_workbook(user: User) -> None:
 def test_view_costs(user: User) -> None:
     with user.task(clicks=3) as page:
         user.click("link", "Reports")
-        user.click("button", "Weekly operations")
+        user.click("button", "Switch report")
         user.click("menuitem", "Costs")
         expect(page.get_by_role("heading", name="Needs action")).to_be_hidden()
         expect(page.locator(".figure").first).to_contain_text(re.compile(r"\$\d"))

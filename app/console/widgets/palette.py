@@ -95,4 +95,4 @@ def _shown_filter(console: Console, entry: Mapping[str, Any]) -> Mapping[str, An
         since = clock(entry["value"], console.zone)
     except OverflowError:  # the user typed a date in the year 1 or 9999
         return entry
-    return {**entry, "text": f"since {since[:-3]} {console.zone}"}
+    return {**entry, "text": f"since {since} {console.zone}"}

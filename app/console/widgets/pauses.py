@@ -37,7 +37,7 @@ def pause_banner(console: Console, job: Mapping[str, Any]) -> None:
         "" if pause["scope"].startswith("job:") else f" with {plain(describe_pause_scope(pause))}"
     )
     note = f": {plain(pause['note'])}" if pause["note"] else ""
-    with st.container(horizontal=True, vertical_alignment="center", key="card_paused"):
+    with st.container(horizontal=True, vertical_alignment="center", key="pause_banner"):
         summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
         st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
         if console.may("pause:delete", job["namespace"]) and st.button(

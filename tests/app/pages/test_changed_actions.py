@@ -216,7 +216,7 @@ def test_a_newer_version_is_not_approved(node: PageNode) -> None:
 
 def test_a_trial_is_not_started_on_an_edited_job(node: PageNode) -> None:
     job = node.create_job("tried")["id"]
-    at = node.pages.open_part("advice.cards", "trial_button", job, 1, "30 4 * * *", "Try it")
+    at = node.pages.open_part("advice.actions", "trial_form", job, 1, "30 4 * * *")
     node.client.jobs.patch(job, EDIT)
     assert press(at, "Start trial").error
     assert not node.client.jobs.read(job).get("canary")
@@ -381,6 +381,7 @@ def test_a_recommendation_is_not_toggled_back(
         "schedule": None,
         "change": {},
         "dismissed": is_dismissed,
+        "version": 1,
     }
     at = node.pages.open_part("advice.cards", "_buttons", row, "card")
     row["dismissed"] = not is_dismissed
@@ -397,6 +398,7 @@ def test_undoing_a_recommendation_does_not_discard_a_later_edit(node: PageNode) 
         "namespace": "default",
         "by": "ann",
         "reason": "it failed",
+        "title": "raise the timeout",
         "measured_runs": 0,
         "previous_version": 1,
         "version": jobs.patch(job, {"timeout": "9s"})["version"],

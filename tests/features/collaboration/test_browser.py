@@ -95,4 +95,4 @@ def test_a_late_editor_message_does_not_blank_the_next_page(
     link.evaluate("(link, addStep) => { link.click(); addStep.click() }", add_step)
     page.wait_for_url("**/reports*")
     idle(page)
-    expect(page.get_by_role("heading", name="Reports")).to_be_visible()
+    expect(page.get_by_role("heading", name="Weekly operations")).to_be_visible()

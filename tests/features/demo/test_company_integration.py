@@ -99,6 +99,11 @@ def test_every_anomaly_lies_inside_its_own_chart(node: Node, console: Pages) -> 
         if anomaly["detector"] == "failing_hour":
             assert anomaly["evidence"].startswith(max(points)[1])
             continue
+        if unusual := [trace for trace in drawn if trace.get("name") == "unusual"]:
+            # A line through single runs shows its anomaly by color, outside the usual range.
+            low, high = (trace["y"][0] for trace in figure["data"] if "customdata" not in trace)
+            assert any(y is not None and not low <= y <= high for y in unusual[0]["y"]), anomaly
+            continue
         mark, *shapes = figure["layout"]["shapes"]
         since, until = map(in_utc, figure["layout"]["xaxis"]["range"])
         start, end = in_utc(mark["x0"]), in_utc(mark["x1"])

@@ -16,8 +16,8 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.runs.report import AttemptReport, LogSummary
 from engine.state.messages.executions import RecordExecutions
 from pages.executions import log_search, run_output
-from tests.kit.charts import charts_of
 from tests.kit.page_node import PageNode, buttons, press, texts, unescaped_texts
+from tests.kit.panels import panel_texts
 from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
@@ -157,15 +157,18 @@ def test_successful_run_shows_its_warnings_and_numbers(node: PageNode) -> None:
     assert all(text in tables for text in ("1,234,567", "orders", "250 ms", "3 MiB"))
     failed_run(node, job)
     runs = table_of(node.pages.open("executions.executions", executions_job=job["id"]), "runs")
-    assert runs.texts("Reason") == [["exit status 3", ERROR], ["12 rows had no customer"]]
+    assert runs.texts("Reason") == [
+        ["exit status 3", ERROR, "manual"],
+        ["12 rows had no customer", "manual"],
+    ]
     assert "1 warning" in runs.texts("Status")[1]
 
 
 def test_job_page_charts_the_metrics_of_its_recent_runs(node: PageNode) -> None:
     job = command(node, "charted")
-    assert not charts_of(node.pages.open("jobs.job", id=job["id"]))
+    assert not panel_texts(node.pages.open("jobs.job", id=job["id"]), "tile")
     logged_run(node, job, "done\n", metrics={"rows": 12.0})
-    assert "**rows**\n### 12" in texts(node.pages.open("jobs.job", id=job["id"]))
+    assert "rows 12" in panel_texts(node.pages.open("jobs.job", id=job["id"]), "tile")
 
 
 def test_logs_of_a_job_are_searched_in_steps(node: PageNode) -> None:

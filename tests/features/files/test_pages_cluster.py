@@ -10,6 +10,7 @@ from pages.files import file_card, results
 from tests.kit.charts import charts_of
 from tests.kit.fixtures.pages import links, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
+from tests.kit.panels import panel_texts
 from tests.kit.programs import require_program
 from tests.kit.projects import Project, nodes_with_commands, package_index
 from tests.kit.result_files import COPY, FIGURE, display, image, leave_files, notebook, parquet
@@ -250,9 +251,9 @@ def test_code_is_shown_compared_and_marked(project, pages, tmp_path, monkeypatch
     assert table_of(app, "changed_packages").data["rows"][0]["cells"] == ["tiny", "1.0", "2.0"]
     assert not app.button(key="job_rollback").disabled
 
-    charts = charts_of(pages.open("jobs.job", id=job))
-    marks = [chart.layout["annotations"] for chart in charts]
-    assert {mark["text"] for (mark,) in marks} == {f"code {second['code']['digest'][:4]}"}
+    assert {*panel_texts(pages.open("jobs.job", id=job), "event")} == {
+        f"code {second['code']['digest'][:4]}"
+    }
 
     app = pages.open("executions.execution", id=first["id"], run_tab="Details")
     ((label, (params,)),) = (

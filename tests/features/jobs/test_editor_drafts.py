@@ -198,7 +198,7 @@ def test_workflow_is_duplicated(node: PageNode) -> None:
     assert node.client.workflows.read("default/flow-copy")["nodes"] == original["nodes"]
 
 
-def test_deleted_job_shows_its_history_and_is_restored(node: PageNode) -> None:
+def test_deleted_job_shows_its_history_and_is_copied(node: PageNode) -> None:
     job = node.create_job("gone", description="*first*", webhook={"url": URL, "body": "token=a"})
     node.client.jobs.patch(job["id"], {"description": "second"})
     node.client.jobs.delete(job["id"])
@@ -206,7 +206,7 @@ def test_deleted_job_shows_its_history_and_is_restored(node: PageNode) -> None:
     assert not app.exception
     assert not app.error
     assert "description: second" in texts(app)
-    press(app.selectbox[0].set_value(1).run(), "Restore")
+    press(app.selectbox[0].set_value(1).run(), "Create a new job from this version")
     app = node.pages.open("jobs.editor", **node.pages.went[-1][1])
 
     successor = node.create_job("gone")
