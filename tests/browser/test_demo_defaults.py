@@ -54,8 +54,8 @@ class Visitor:
 
     def open(self, title: str, menu: str = "menu") -> None:
         self.page.locator(f".st-key-{menu}").get_by_role("link", name=title).click()
-        current = "menu_current" if menu == "menu" else "tab_current"
-        expect(self.page.locator(f"[class*=st-key-{current}]")).to_contain_text(title)
+        current = f"menu_current_{title}" if menu == "menu" else "tab_current"
+        expect(self.page.locator(f".st-key-{current}")).to_contain_text(title)
         self.check(title)
 
     def press(self, name: str, role: str = "button") -> None:

@@ -392,13 +392,13 @@ def test_a_recommendation_is_not_toggled_back(
 
 def test_undoing_a_recommendation_does_not_discard_a_later_edit(node: PageNode) -> None:
     jobs, job = node.client.jobs, node.create_job("advised")["id"]
-    row = dict.fromkeys(("predicted_gain", "measured_gain", "at")) | {
+    row = dict.fromkeys(("predicted_gain", "measured_gain")) | {
         "job_id": job,
         "job_name": "advised",
         "namespace": "default",
         "by": "ann",
         "reason": "it failed",
-        "title": "raise the timeout",
+        "at": "2027-01-01T00:00:00Z",
         "measured_runs": 0,
         "previous_version": 1,
         "version": jobs.patch(job, {"timeout": "9s"})["version"],

@@ -41,7 +41,7 @@ PERMITTED = re.compile(
     r"(Last|Previous|This|Zoom|Open|All|Compare) .*|Apply range|Earlier|Later|Now|Include today"
     r"|Clear|Clear selection|Refresh|Export|Back to list|Replay|Run simulation|Create key"
     r"|Copy as pandas|Explore|Timeline|Outstanding work|Show precision"
-    r"|Analyze one job|Change the plan's options"
+    r"|Analyze one job|Change the plan's options|Show scheduled reports|Refresh every minute"
     r"|Permalink|New query|Run|Explain|Analyze"
     r"|Show work by day|Explore the runs|Show the event log|\*\*.*|:\w+(-badge)?\[.*"
 )
@@ -104,7 +104,10 @@ def actions(app: AppTest) -> set[str]:
     tables = tables_of(app).values()
     in_tables = {action for table in tables for action in table.data["actions"]}
     parents = {button.label for button in app.button if button.key == "open_parent"}
-    return {*buttons(app), *in_tables} - {*app.session_state["links"], *parents}
+    reports = (
+        name for menu in app.menu_button if menu.key == "report_switch" for name in menu.options
+    )
+    return {*buttons(app), *in_tables} - {*app.session_state["links"], *parents, *reports}
 
 
 @pytest.mark.parametrize("index", range(len(ALL)), ids=[name for name, _ in ALL])

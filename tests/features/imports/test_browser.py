@@ -88,7 +88,7 @@ def test_crontab_is_reimported_after_both_sides_changed(
     node.request("PUT", "/api/v1/jobs/moved/poll.sh-2", json=edited)
     paste(CHANGED)
     expect(page.get_by_text("1 conflict: the values changed in Chronos are kept")).to_be_visible()
-    cells = page.locator("[data-testid=stDataFrame] td")
+    cells = page.get_by_role("cell")
     for value in ("*/10 * * * *", "*/7 * * * *"):
         expect(cells.filter(has_text=value).first).to_have_count(1)
     idle(page)
