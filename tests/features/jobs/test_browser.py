@@ -1,5 +1,7 @@
 """Browser test of a job's page while the job changes."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -36,6 +38,6 @@ def test_a_job_starts_to_fail_and_is_paused_until_a_time(console, page, node):
     expect(page.get_by_role("button", name="Pause until a time")).to_be_disabled()
     page.get_by_role("textbox", name="Until").fill("Monday 09:00 UTC")
     page.keyboard.press("Enter")
-    page.get_by_role("button", name="Pause until 20").click()
+    page.get_by_role("button", name=re.compile(r"Pause until .*\d:\d\d")).click()
     expect(page.get_by_text("Paused by").first).to_be_visible()
     assert "T09:00:00" in node.request("GET", f"/api/v1/jobs/{job}")["paused"]["until"]
