@@ -64,7 +64,7 @@ PLAIN_TEXT = {
     "chart.color chart.panels columns.name columns.title columns.note",
     "rate": "protocols service since",
     "region": "country",
-    "report": "queries.parameters queries.title queries.text queries.table",
+    "report": "queries.parameters queries.title queries.text queries.table period",
     "repository": "url branch path interval signers",
     "retention": "keep rules.keep incidents keep_on_nodes",
     "role": "permissions denied not_own",
