@@ -454,7 +454,7 @@ def _no_repair_turns(stack: contextlib.ExitStack) -> None:
 
 
 def _no_period_handover(stack: contextlib.ExitStack) -> None:
-    _swap(stack, schedule_edits, "_period_handover", lambda *_: None)
+    _swap(stack, schedule_edits, "_period_handover", lambda *_, **__: None)
 
 
 def _nothing_out_of_date(stack: contextlib.ExitStack) -> None:
