@@ -37,7 +37,7 @@ PREFIXES = {
 }
 TEXTS = {
     *("by", "execution_id", "host", "id", "job", "job_id", "kind", "name", "namespace", "prefix"),
-    *("q", "run", "subscription", "trigger", "before_id"),
+    *("q", "run", "subscription", "trigger", "before_id", "text", "pattern"),
 }
 VALUES = (
     dict.fromkeys(TEXTS, "text")
