@@ -55,11 +55,12 @@ def show_anomaly(
 
 def _heading(console: Console, anomaly: types.Finding, trend: types.Trend | None) -> None:
     first, last = (console.time_of(anomaly, at) for at in (anomaly["first_at"], anomaly["last_at"]))
+    period = first if first == last else f"{first} to {last}"
     has_own_words = anomaly_summary(anomaly, trend) != anomaly["evidence"]
     state = "" if anomaly["state"] == "open" else feedback.state_label(anomaly)
     facts = (
         (usual_sentence(trend) or anomaly["evidence"]) if has_own_words else "",
-        first if first == last else f"{first} to {last}",
+        "" if anomaly["detector"] == "failing_hour" else period,  # its evidence has the dates
         anomaly["namespace"],
         f"{state} by {anomaly['by']}" if state and anomaly["by"] else state,
         anomaly["note"],

@@ -161,9 +161,10 @@ def draw_series(
 
 def _tile(job: types.Job, series: Series, zone: str, codes: Mapping[str, str]) -> Element:
     current, unit = current_values(job, series, zone), metric_unit(series.name)
+    step = "" if series.title.startswith(f"{series.step}.") else series.step
     latest = format_metric(series.values[0]["value"], unit)
     if len(current) == 1:  # there is no line to draw yet
-        return parts.tile(series.title, series.step, latest, None, None)
+        return parts.tile(series.title, step, latest, None, None)
     times, runs = [*current], [value["execution_id"] for value in current.values()]
     is_short = times[-1] - times[0] < timedelta(days=2) and any(at.time() != time() for at in times)
     day = "%H:%M" if is_short else "%-d %b"
@@ -199,7 +200,7 @@ def _tile(job: types.Job, series: Series, zone: str, codes: Mapping[str, str]) -
         y_labels=_value_labels(max((point.y for point in points), key=abs), unit),
         marks=marks,
     )
-    return parts.tile(series.title, series.step, latest, note, small_chart(chart))
+    return parts.tile(series.title, step, latest, note, small_chart(chart))
 
 
 def _value_labels(extreme: float, unit: str) -> list[Label]:

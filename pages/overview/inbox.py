@@ -92,8 +92,8 @@ def _row(console: Console, problem: Problem, actions: Sequence[Action[Problem]])
     return parts.item(
         element("span", title, " ", parts.toned(namespace), title=problem.title),
         element("span", cause, separator, words, title=tooltip),
-        parts.toned(since, tooltip=clock(problem.since, console.zone)),
         parts.menu(f"Actions for {problem.title}", *entries),
+        parts.toned(since, tooltip=clock(problem.since, console.zone)),
         parts.link_button(problem.action, problem.link),
         tone=problem.tone,
     )
