@@ -281,7 +281,9 @@ def _is_running(file: Path) -> bool:
 async def test_a_background_process_is_neither_awaited_nor_killed(
     tmp_path: Path,
 ) -> None:
-    line = f"(sleep 1; echo late; echo alive > {tmp_path}/late) & echo $! ; echo done"
+    # It closes its output well before the test ends, or the pipe would outlive the event loop.
+    background = f"sleep 1; echo late; exec >&- 2>&-; sleep 0.5; echo alive > {tmp_path}/late"
+    line = f"({background}) & echo $! ; echo done"
     result = await run_line(line)
     assert result.output.endswith("done\n")
     await wait_for_file(tmp_path / "late")
