@@ -36,7 +36,7 @@ class Run(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class NightPicture:
-    """What the two sides of the picture share.
+    """The data that the two sides of the picture share.
 
     Attributes:
         jobs: the jobs that have a row, in order: those that move, or make up the present peak.

@@ -54,7 +54,7 @@ class Problem:
 
 @dataclass(frozen=True, slots=True)
 class Situation:
-    """What the node reports about the jobs of the chosen namespace."""
+    """The node's reports about the jobs of the chosen namespace."""
 
     overview: types.Overview
     status: types.ClusterStatus

@@ -32,7 +32,7 @@ _chart = st.components.v2.component(
 
 
 class ChartEvent(TypedDict, total=False):
-    """What the user did in a chart. It is empty if the user did nothing.
+    """A user's click or drag in a chart. It is empty if there was none.
 
     Attributes:
         point: the `x`, `y`, `customdata`, `curve_number` and `point_number` of a clicked point.

@@ -8,7 +8,7 @@ from app.console.panel.elements import Content, Element, element
 from app.console.table import Link
 
 Tone = Literal["", "good", "bad", "warn", "info", "muted"]
-"""What a color means. Text or a symbol must say the same."""
+"""The meaning of a color. Text or a symbol must have the same meaning."""
 Layout = Literal["aside", "even", "rail"]
 """Two columns: the second is narrow, both are equal, or the first is narrow."""
 
