@@ -11,7 +11,7 @@ from analytics.charts.units import describe_gain
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import draw_chart
-from app.console.widgets.format import display_now, plain, short_time
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import section
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from app.console.widgets.time_range import ALL_TIME, TimeRange
@@ -80,7 +80,7 @@ def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> No
 
 def applied_card(console: Console, row: types.AppliedRecommendation) -> None:
     """Show an applied recommendation with its predicted and its measured gain, and offer Undo."""
-    job_id, at = row["job_id"], short_time(row["at"], console.zone, display_now())
+    job_id, at = row["job_id"], clock(row["at"], console.zone)
     with section("Applied", plain(f"by {row['by']}, {at}"), key=f"applied_{job_id}"):
         st.markdown(plain(sentence(row["reason"])))
         if row["predicted_gain"]:

@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.table import Column, table
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import draw_chart
-from app.console.widgets.format import display_now, percent, plain, short_time
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import header, section
 from app.console.widgets.resource_form import edit_link, status_actions
 from engine.core.english import counted
@@ -85,7 +85,7 @@ def _plan(console: Console, plan: types.CapacityPlan) -> None:
 def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
     with section("Upcoming runs", "by hour, with the busiest jobs first", key="capacity_hours"):
         columns: list[Column[types.CapacityHour]] = [
-            Column("From", lambda hour: short_time(hour["at"], console.zone, display_now())),
+            Column("From", lambda hour: clock(hour["at"], console.zone)),
             Column("Workers", itemgetter("workers"), order=itemgetter("workers"), style="number"),
             Column("Runs", itemgetter("runs"), order=itemgetter("runs"), style="number"),
             Column("Busiest jobs", lambda hour: _names(hour["jobs"]), style="prose"),

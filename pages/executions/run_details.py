@@ -11,6 +11,7 @@ from analytics.charts.units import duration, format_metric
 from app.client.errors import ApiError
 from app.client.run_summary import is_heartbeat_run, is_workflow_run
 from app.console.session import Console
+from app.console.table import value_table
 from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import section
 from pages.executions.run_table import TRIGGERS, warnings_label
@@ -28,7 +29,7 @@ def run_details(
     """Show everything about a run except its output. `key` tells a step's from its workflow's."""
     left, right = st.columns(2, gap="medium")
     with left:
-        st.table(_facts(console, execution, work), border="horizontal", alt=f"Details of the {key}")
+        value_table(_facts(console, execution, work), key=f"{key}_facts", noun="property")
     with right:
         if (context := execution.get("context")) and context["inputs"]:
             with section("Inputs", key=f"{key}_inputs"):
@@ -50,7 +51,7 @@ def _facts(
     console: Console, execution: types.ExecutionDetail, work: types.Work | None
 ) -> dict[str, str]:
     facts = {
-        "ID": plain(execution["id"]),
+        "ID": execution["id"],
         **({"For date": work["date"]} if work and work["kind"] == "fire_time" else {}),
         "Scheduled": console.time_of(execution, execution["scheduled_time"]),
         "Started": console.time_of(execution, execution["started_at"]),
@@ -59,14 +60,14 @@ def _facts(
         **_resource_use(execution),
         "Attempts": str(execution["attempts"]),
         "Trigger": TRIGGERS.get(execution["trigger"]) or execution["trigger"],
-        "Namespace": plain(execution["namespace"]),
+        "Namespace": execution["namespace"],
         "Job version": str(execution.get("job_version") or "–"),
         **_code_facts(execution),
-        "Node": plain(execution["node_id"]) or "–",
+        "Node": execution["node_id"] or "–",
     }
     if context := execution.get("context"):
         people = {"Started by": context["initiator"], "Repeated by": context["requested_by"]}
-        facts |= {label: plain(name) for label, name in people.items() if name}
+        facts |= {label: name for label, name in people.items() if name}
     return facts
 
 

@@ -9,6 +9,7 @@ import streamlit as st
 
 from analytics.charts.units import format_metric, metric_unit
 from app.console.session import Console
+from app.console.table import value_table
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
@@ -57,10 +58,10 @@ def reported_values(execution: types.ExecutionDetail) -> None:
         return
     for column, title in zip(st.columns(2, gap="medium"), titles, strict=False):
         with column, section(title, key=f"run_{title.lower()}"):
-            rows = {plain(name): plain(text) or "–" for name, text in groups[title].items()}
+            rows = groups[title]
             is_long = len(rows) > VALUES_SHOWN or sum(map(len, rows.values())) > VALUE_CHARS
             with st.container(height=VALUES_HEIGHT_PX if is_long else "content", border=False):
-                st.table(rows, border="horizontal", alt=f"{title} of the run")
+                value_table(rows, key=f"reported_{title.lower()}", noun="name")
 
 
 def _metric_text(name: str, value: float) -> str:

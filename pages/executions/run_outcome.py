@@ -9,11 +9,10 @@ import streamlit as st
 from analytics.charts.units import duration
 from app.console.session import Console
 from app.console.widgets.format import (
-    display_now,
+    clock,
     full_reason,
     localize_timestamps,
     plain,
-    short_time,
     status_badge,
 )
 from app.console.widgets.reasons import link_reason
@@ -43,11 +42,11 @@ EFFECTS: Final = {
 def describe_run(console: Console, execution: types.ExecutionDetail) -> str:
     """Return when a run started and how long it took, or when it is due."""
     zone, started = console.zone_of(execution), execution["started_at"]
-    time = short_time(started or execution["scheduled_time"], zone, display_now())
+    time = clock(started or execution["scheduled_time"], zone)
     if not started:
-        return f"Due at {time}"
+        return f"Due {time}"
     took = duration_ns(execution)
-    return f"Started at {time}" + ("" if took is None else f", took {duration(took)}")
+    return f"Started {time}" + ("" if took is None else f", took {duration(took)}")
 
 
 def run_outcome(console: Console, shown: ShownRun, work: types.Work | None) -> None:

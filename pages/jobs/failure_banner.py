@@ -10,9 +10,8 @@ from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import (
     cause,
-    display_now,
+    clock,
     short_day,
-    short_time,
 )
 from pages.executions.run_table import FAILED
 from pages.jobs.notices import notice_link
@@ -40,7 +39,7 @@ def failure_banner(
     if run.get("date"):
         subject = short_day(date.fromisoformat(run["date"]))
     else:
-        subject = f"The run of {short_time(run['scheduled_time'], zone, display_now())}"
+        subject = f"The run of {clock(run['scheduled_time'], zone)}"
     verb = "failed" if run["status"] == "failed" else "has an unknown result"
     sentence = f"{subject} {verb} in {step}." if step else f"{subject} {verb}."
     error = short_error(states[step]) if step else cause(run, zone)

@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import clock, display_now, localize_timestamps, plain, short_time
+from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import section
 from app.console.widgets.live import live
 from app.console.widgets.started_by import started_by
@@ -95,8 +95,8 @@ def _next_runs(console: Console, job: types.Job, *, can_run: bool) -> None:
             and "from" not in job["schedule"].lower()
             and job["next_run"]
         ):  # each ping moves it, so later times are not known yet
-            due = short_time(job["next_run"], zone, display_now())
-            st.markdown(f"The next ping is expected at {due}.")
+            due = clock(job["next_run"], zone)
+            st.markdown(f"The next ping is due {due}.")
             return
         schedule = console.client.jobs.next_fires(job["id"], count=NEXT_RUNS)
         if not schedule["enabled"]:
@@ -105,7 +105,7 @@ def _next_runs(console: Console, job: types.Job, *, can_run: bool) -> None:
             st.markdown("No run is scheduled.")
         lines = []
         for fire in schedule["next"]:
-            start = short_time(fire.get("start") or fire["utc"], zone, display_now())
+            start = clock(fire.get("start") or fire["utc"], zone)
             if not schedule["enabled"]:
                 lines.append(f":gray[{start}, if enabled]")
             elif held := fire.get("held"):

@@ -94,13 +94,14 @@ def world(regions: Sequence[Mapping[str, Any]]) -> Element | None:
         for name, jobs in region["elsewhere"].items()
         if name in locations
     ]
+    states = (f"{region['region']} is {region['state']}" for region in regions)
     drawing = element(
         "svg",
         element("path.land", d=land()),
         *moves,
         viewBox=f"{_WEST} {-_NORTH} {_WIDTH} {_HEIGHT}",
         role="img",
-        aria_label="Map: " + ", ".join(f"{one['region']} is {one['state']}" for one in regions),
+        aria_label=f"Map: {', '.join(states)}",
     )
     pins = (_pin(region, *locations[region["region"]]) for region in located)
     return element("div.map", drawing, *pins)

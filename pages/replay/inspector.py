@@ -10,6 +10,7 @@ import streamlit as st
 
 from analytics.charts.units import format_metric, milliseconds
 from app.console.session import Console
+from app.console.table import Cell, badge, lines, value_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import section
 from engine.model.runs.cause import LOG_METHODS
@@ -136,20 +137,20 @@ def expressions(session: ReplaySession, position: types.ReplayState) -> None:
     is_invalid = st.query_params.get_all("breakpoint") != position["breakpoints"]
     with st.expander("State, watches and breakpoints", expanded=has_watches or is_invalid):
         changed = {change["name"] for change in position["changes"]}
-        values = {plain(watch["expression"]): _watch_result(watch) for watch in position["watches"]}
+        values = {watch["expression"]: _watch_result(watch) for watch in position["watches"]}
         for name in _STATE:
-            text = plain(json.dumps(position["state"][name], ensure_ascii=False))
-            values[plain(f"state.{name}")] = f":blue[**{text}**]" if name in changed else text
+            text = json.dumps(position["state"][name], ensure_ascii=False)
+            values[f"state.{name}"] = [text, badge("changed", "blue")] if name in changed else text
         _expression_field(session, "watch", "Watches", "detail.headers")
         _expression_field(session, "breakpoint", "Breakpoints", "error, or detail.status >= 500")
-        st.table(values, border="horizontal", alt=f"Values after step {position['cursor']}")
+        value_table(values, key="replay_values", noun="expression")
 
 
-def _watch_result(watch: Mapping[str, Any]) -> str:
+def _watch_result(watch: Mapping[str, Any]) -> Cell:
     if error := watch["error"]:
         problem = f"at character {error['position']}: {error['reason']} ({error['hint']})"
-        return f":red[{plain(problem)}]"
-    return plain(json.dumps(watch["value"], ensure_ascii=False))
+        return lines(badge("error", "red"), problem)
+    return json.dumps(watch["value"], ensure_ascii=False)
 
 
 def _expression_field(session: ReplaySession, parameter: str, label: str, example: str) -> None:

@@ -172,7 +172,7 @@ def test_finished_run_shows_its_error_and_can_run_again(
     page.wait_for_url(lambda url: ended["execution"] not in url)
     idle(page)
     page.get_by_role("tab", name="Details").click()
-    facts = page.get_by_test_id("stTableStyledTable").first
+    facts = page.locator(".st-key-run_facts")
     expect(facts.get_by_text("run again", exact=True)).to_be_visible()
     expect(page.locator(".st-key-run_outcome")).to_contain_text("HTTP 503")  # without a reload
 

@@ -13,7 +13,7 @@ from app.console.table.actions import (
 )
 from app.console.table.cells import Cell, Link, badge, bars, button, lines, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
-from app.console.table.static import by_column, static_table
+from app.console.table.static import by_column, static_table, value_table
 from app.console.table.view import chosen_id, report_result, show_actions, start_action, table
 
 __all__ = [
@@ -41,5 +41,6 @@ __all__ = [
     "switch",
     "table",
     "text",
+    "value_table",
     "when",
 ]

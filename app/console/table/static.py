@@ -36,6 +36,12 @@ def static_table(
     table(None, rows, columns, key=key, noun=noun, identify=lambda row: (str(row), str(row + 1)))
 
 
+def value_table(values: Mapping[str, Cell], *, key: str, noun: str) -> None:
+    """Show a value for each name, in full. `noun` is the title of the names' column."""
+    columns = by_column([noun, "value"], [*values.items()])
+    static_table(columns, key=key, noun=noun, wrapped=["value"])
+
+
 def by_column(titles: Sequence[str], rows: Sequence[Sequence[Cell]]) -> dict[str, list[Cell]]:
     """Turn rows of cells into the columns that `static_table` takes.
 

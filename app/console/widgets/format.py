@@ -82,8 +82,12 @@ def clock(text: str | None, zone: str = "UTC", now: datetime | None = None) -> s
     """
     if not text:
         return "–"
-    day, time = _day_and_time(text, zone, now or display_now())
-    return f"{time} {day}" if day in _NEAR_DAYS.values() else f"{day}, {time}"
+    day, time = local_time(text, zone).date(), time_of_day(text, zone)
+    today = (now or display_now()).astimezone(ZoneInfo(zone)).date()
+    if near_day := _NEAR_DAYS.get((day - today).days):
+        return f"{time} {near_day}"
+    year = "" if day.year == today.year else f" {day.year}"
+    return f"{short_day(day)}{year}, {time}"
 
 
 def exact_time(text: str | None, zone: str = "UTC") -> str:
@@ -111,12 +115,6 @@ def time_of_day(text: str, zone: str) -> str:
     return f"{local:%H:%M:%S}" if local.second else f"{local:%H:%M}"
 
 
-def _day_and_time(text: str, zone: str, now: datetime) -> tuple[str, str]:
-    day, today = local_time(text, zone).date(), now.astimezone(ZoneInfo(zone)).date()
-    words = short_day(day) + ("" if day.year == today.year else f" {day.year}")
-    return _NEAR_DAYS.get((day - today).days, words), time_of_day(text, zone)
-
-
 def short_day(day: date) -> str:
     """Format a recent date.
 
@@ -124,17 +122,6 @@ def short_day(day: date) -> str:
     'Fri 1 Jan'
     """
     return f"{day:%a %-d %b}"
-
-
-def short_time(text: str, zone: str, now: datetime) -> str:
-    """Format a timestamp like `clock`, in the word order that follows "at" in a sentence.
-
-    >>> now = datetime(2027, 1, 2, 9, tzinfo=UTC)
-    >>> [short_time(f"{day}T02:00Z", "UTC", now) for day in ("2027-01-02", "2026-12-31")]
-    ['02:00 today', '02:00 on Thu 31 Dec 2026']
-    """
-    day, time = _day_and_time(text, zone, now)
-    return f"{time} {day}" if day in _NEAR_DAYS.values() else f"{time} on {day}"
 
 
 def display_now() -> datetime:

@@ -153,8 +153,9 @@ def test_successful_run_shows_its_warnings_and_numbers(node: PageNode) -> None:
     app, details = (node.pages.open(RUN, id=run, run_tab=tab) for tab in ("Log", "Details"))
     assert "1 warning" in texts(app)
     assert app.warning[0].value == "12 rows had no customer"
-    tables = "\n".join(table.value.to_string() for table in (*app.table, *details.table))
-    assert all(text in tables for text in ("1,234,567", "orders", "250 ms", "3 MiB"))
+    assert "1,234,567" in table_of(app, "reported_metrics")["Value"]
+    assert "orders" in table_of(app, "reported_outputs")["Value"]
+    assert {"250 ms", "3 MiB"} <= {*table_of(details, "run_facts")["Value"]}
     failed_run(node, job)
     runs = table_of(node.pages.open("executions.executions", executions_job=job["id"]), "runs")
     assert runs.texts("Reason") == [

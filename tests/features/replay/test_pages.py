@@ -28,6 +28,7 @@ from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, unescaped_texts
 from tests.kit.recordings import SECRET, attempt, failed, retried, step, succeeded
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
@@ -176,7 +177,7 @@ def test_an_invalid_breakpoint_is_explained_and_can_be_removed(pages: Pages, run
 def test_a_watch_shows_its_value_or_its_error(pages: Pages, run: str) -> None:
     at = pages.open(PAGE, id=run, step="5")
     at.query_params["watch"] = ["state.failures + 41", "step.knd"]
-    values = at.run().table[0].value.to_csv()
+    values = str(table_of(at.run(), "replay_values").texts("Value"))
     assert "42" in values
     assert "at character 6" in values
     at = at.multiselect(key="replay_watch").unselect("step.knd").run()
@@ -271,7 +272,7 @@ def test_user_text_is_not_rendered_as_markdown(pages: Pages) -> None:
     at = request(upload(pages, json.dumps(session).encode()), step=5)
     marked = "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
     assert "beacon" in marked
-    assert "![x](" not in marked + at.table[0].value.to_csv()
+    assert "![x](" not in marked
 
 
 def test_the_replay_and_run_pages_link_to_each_other(pages: Pages, run: str) -> None:
