@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import NAMESPACE_KEY, NAMESPACE_LIST, Console
-from app.console.widgets.format import plain
+from app.console.widgets.format import status_badge
 
 ALL_NAMESPACES: Final = "All namespaces"
 LIST_LIFETIME_S: Final = 60
@@ -46,9 +46,7 @@ def show_chosen_namespace(console: Console) -> None:
     """Name the chosen namespace above the page, for phones, on which the sidebar is closed."""
     if console.namespace:
         with st.container(key="chosen_namespace"):
-            st.markdown(
-                f":violet-badge[:material/filter_alt: Namespace {plain(console.namespace)}]"
-            )
+            st.markdown(status_badge(f"Namespace {console.namespace}", "violet"))
 
 
 def _namespaces(console: Console) -> list[str]:

@@ -11,7 +11,7 @@ from analytics.charts.units import describe_gain
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import draw_chart
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import section
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from app.console.widgets.time_range import ALL_TIME, TimeRange
@@ -41,9 +41,9 @@ def recommendation_card(console: Console, row: types.RankedRecommendation) -> No
 
 
 def _summary(row: types.RankedRecommendation) -> None:
-    state = "" if row["enabled"] else " :gray-badge[disabled]"
-    state += " :red-badge[failing]" if row.get("urgent") else ""
-    state += " :gray-badge[dismissed]" if row["dismissed"] else ""
+    state = "" if row["enabled"] else f" {status_badge('disabled')}"
+    state += f" {status_badge('failing')}" if row.get("urgent") else ""
+    state += f" {status_badge('dismissed')}" if row["dismissed"] else ""
     st.markdown(f"### {plain(sentence(row['title'])[:-1])}{state}", anchors=False)
     st.markdown(plain(sentence(row["reason"])))
     if any(row["gain"].values()):

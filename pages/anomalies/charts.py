@@ -16,7 +16,7 @@ from app.client.errors import ApiError
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import clicked_point
-from app.console.widgets.format import display_now, plain
+from app.console.widgets.format import display_now, plain, status_badge
 from app.console.widgets.time_range import TimeRange
 from app.console.widgets.view_chart import ChartSpec, show_chart, view_chart
 from engine.model.run_view import RunView, measure_named
@@ -151,5 +151,5 @@ def _scores(console: Console, data: types.Anomalies, title: str, until: str) -> 
 
 def _badge(data: types.Anomalies) -> str:
     if data["verdict"]["latest"]:
-        return ":red-badge[:material/warning: latest run unusual]"
-    return ":green-badge[:material/check: latest run as usual]"
+        return status_badge("latest run unusual", "red")
+    return status_badge("latest run as usual", "green")

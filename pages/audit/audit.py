@@ -17,7 +17,7 @@ from app.console.table import Column, Link, chosen_id, lines, table, text, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
-from app.console.widgets.format import clock, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.time_range import ALL_TIME, TimeRange, time_range_control
 from app.features.audit.client import describe_protection, export_lines
@@ -40,9 +40,9 @@ RECORDS_SHOWN: Final = 200
 OUTCOMES: Final = {"done": True, "refused": False}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
 VERDICTS: Final = {
-    True: ":green-badge[Verified]",
-    False: ":red-badge[Failed]",
-    None: ":gray-badge[Unknown]",
+    True: status_badge("Verified", "green"),
+    False: status_badge("Failed", "red"),
+    None: status_badge("Unknown", "gray"),
 }
 _KIND: Final = re.compile(r"^([a-z_]+)//?")
 

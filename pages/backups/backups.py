@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page, Tab
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import edit_link, is_form_open, status_actions
 from pages.backups.backup_form import backup_form, restore_command
@@ -30,10 +30,10 @@ TAB = Tab(
     kinds=("backup",),
 )
 BADGES: Final = {
-    "kept": ":green-badge[up to date]",
-    "new": ":blue-badge[first backup in progress]",
-    "failing": ":red-badge[failing]",
-    "off": ":gray-badge[disabled]",
+    "kept": status_badge("up to date", "green"),
+    "new": status_badge("first backup in progress", "blue"),
+    "failing": status_badge("failing", "red"),
+    "off": status_badge("disabled", "gray"),
 }
 
 

@@ -15,7 +15,7 @@ from app.console.session import Console
 from app.console.table import Cell, Column, static_table, when
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.explore import draw_chart
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import confirm_button, empty_state, header, section, unreachable
 from app.console.widgets.resource_form import edit_link, in_chosen_namespace, status_actions
 from app.console.widgets.states import select_status
@@ -148,7 +148,7 @@ def _report(console: Console, name: str, runs: bool) -> None:
         st.caption("The experiment is starting." if runs else "The experiment has not run yet.")
         return
     last, label = plain(status["notes"][-1]["text"]), LABELS.get(status["state"], status["state"])
-    st.markdown(f":{STATES[status['state']]}-badge[{label}] {last}")
+    st.markdown(f"{status_badge(label, STATES[status['state']])} {last}")
     if over_time["since"]:
         for chart in experiment_charts(over_time, console.zone):
             draw_chart(chart, key=f"experiment_{chart.shape}", height=180)

@@ -99,8 +99,10 @@ def _status_line(console: Console, execution: types.ExecutionDetail) -> str:
     headline, *notes = [
         plain(localize_timestamps(text, zone)) for text in (error, reason) if text
     ] or [""]
-    warnings = f":orange-badge[{warnings_label(execution)}]" if execution.get("warnings") else ""
-    synthetic = ":gray-badge[synthetic]" if is_synthetic(execution) else ""
+    warnings = (
+        status_badge(warnings_label(execution), "orange") if execution.get("warnings") else ""
+    )
+    synthetic = status_badge("synthetic") if is_synthetic(execution) else ""
     parts = [status_badge(execution["status"]), synthetic, warnings, headline]
     parts += (f":gray[{note}]" for note in notes)
     return " &nbsp; ".join(filter(None, parts))

@@ -12,7 +12,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.table import Cell, badge, static_table
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import confirm_button, empty_state, section
 
 if TYPE_CHECKING:
@@ -110,7 +110,9 @@ def _plan(console: Console, name: str) -> None:
             ]
             summary = cluster_plan["fault"] or ", ".join(changes) or "no changes"
             badge = (
-                ":red-badge[refused] " if cluster_plan.get("refused") else ":gray-badge[unknown] "
+                status_badge("refused", "red")
+                if cluster_plan.get("refused")
+                else status_badge("unknown", "gray")
             )
             cluster = plain(cluster_plan["cluster"])
             st.markdown(

@@ -12,7 +12,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_error
 from app.console.table import Column, Link, badge, lines, table, text, when
-from app.console.widgets.format import clock, percent, plain
+from app.console.widgets.format import clock, percent, plain, status_badge
 from app.console.widgets.layout import empty_state, section, unreachable
 from engine.core.english import counted
 
@@ -57,7 +57,7 @@ def clusters(console: Console) -> None:
 
 def _notice(console: Console, cluster: types.FleetCluster) -> None:
     """Show what is wrong with a cluster, and since when."""
-    state = f":{COLORS[cluster['state']]}-badge[{LABELS[cluster['state']]}]"
+    state = status_badge(LABELS[cluster["state"]], COLORS[cluster["state"]])
     since = f"since {clock(cluster['since'], console.zone)}"
     st.markdown(
         f"{state} **{plain(cluster['cluster'])}** {since}: {plain('; '.join(cluster['why']))}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import plain
+from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import header
 from app.console.widgets.time_range import ALL_TIME
 from app.console.widgets.versions import version_label
@@ -35,7 +35,9 @@ def deleted_job_page(console: Console, identity: str) -> None:
             lambda key: console.client.jobs.restore(identity, idempotency_key=key),
             f"Restored {plain(last['name'])}",
         )
-    st.markdown(":gray-badge[deleted] Restoring brings back the last version, with its history.")
+    st.markdown(
+        f"{status_badge('deleted')} Restoring brings back the last version, with its history."
+    )
     number = st.selectbox(
         "Version",
         list(versions),

@@ -18,7 +18,7 @@ from app.console.login import show_missing_permission
 from app.console.page import Page
 from app.console.session import Console
 from app.console.together.text import text_editor
-from app.console.widgets.format import plain
+from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import header, section
 from app.console.widgets.target import error_belongs_to
 from app.formats.yaml_fields import read_object
@@ -172,7 +172,7 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
         _show_errors(draft, FIELDS if view == FORM else ())
     save_and_run = False
     if problem := draft.read()[1]:
-        toolbar.markdown(":red-badge[:material/error: Invalid YAML]", width="content")
+        toolbar.markdown(status_badge("Invalid YAML", "red"), width="content")
         right.error(f"{plain(problem)}\n\nCorrect this to save, or to use the form.")
     else:
         document, _ = document_to_save(draft, stored)
@@ -183,7 +183,7 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
                 icon=":material/key:",
             )
         if view == YAML and stored is None and not document.get("enabled"):
-            toolbar.markdown(":gray-badge[Disabled until it has enabled: true]", width="content")
+            toolbar.markdown(":gray[Disabled until it has enabled: true]", width="content")
         with right:
             can_run = _previews(console, stored, document, values)
         if protocol_of(values) != HEARTBEAT:
@@ -235,7 +235,7 @@ def _unsaved_notice(draft: Draft) -> None:
         notes.append(f"Version {newest} was saved meanwhile")
     if not notes:
         return
-    st.markdown(f":orange-badge[:material/edit_note: {'. '.join(notes)}]", width="content")
+    st.markdown(f":orange[:material/edit_note: {'. '.join(notes)}]", width="content")
     if st.button("Discard" if draft.is_changed else "Reload", type="tertiary", key="draft_discard"):
         draft.discard()
         st.rerun()
@@ -244,9 +244,7 @@ def _unsaved_notice(draft: Draft) -> None:
 def _show_errors(draft: Draft, shown_fields: tuple[str, ...]) -> None:
     """Show that saving failed, with the errors that are not shown beside a field."""
     if draft.errors:
-        st.markdown(
-            f":red-badge[:material/error: Not saved: {counted(len(draft.errors), 'error')}]"
-        )
+        st.markdown(f":red[:material/error: Not saved: {counted(len(draft.errors), 'error')}]")
     for name, text in draft.errors:
         if not any(error_belongs_to(name, field) for field in shown_fields):
             st.error(plain(f"{name} {text}".strip()), icon=":material/error:")

@@ -92,5 +92,5 @@ def _state(console: Console, job_id: str, timing: str) -> None:
     health = health_label(job) or ("healthy" if job["enabled"] else "disabled")
     badge = "" if health == "healthy" else f" &nbsp; {status_badge(health)}"
     if job["tags"].get("synthetic") == "true":  # the demo's jobs have this tag
-        badge += " &nbsp; :gray-badge[synthetic]"
+        badge += f" &nbsp; {status_badge('synthetic')}"
     st.markdown(f":gray[{text}]{badge}")

@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import clock, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import section
 from app.console.widgets.live import live
 from app.console.widgets.started_by import started_by
@@ -59,14 +59,14 @@ def job_facts(console: Console, shown: ShownJob, *, can_run: bool) -> None:
 
 def _tags(job: types.Job) -> str:
     """Return a job's namespace, tags and template as one line of Markdown."""
-    badges = [f":gray-badge[:material/folder: {plain(job['namespace'])}]"]
+    badges = [status_badge(job["namespace"], "gray")]
     badges += [
-        f":gray-badge[{plain(f'{key}:{value}')}]"
+        status_badge(f"{key}:{value}", "gray")
         for key, value in job["tags"].items()
         if key not in TAGS
     ]
     if template := job["tags"].get(TEMPLATE_TAG):
-        badges.append(f":violet-badge[:material/extension: {plain(template)}]")
+        badges.append(status_badge(template, "violet"))
     return " ".join(badges)
 
 

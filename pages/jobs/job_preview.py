@@ -39,7 +39,7 @@ def show_schedule_preview(
             return
         effect = preview.get("effect")
         if effect and (effect["removed"] or effect["added"]):
-            st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
+            st.markdown(f":orange[:material/edit_calendar: {effect['words']}]")
         times = fire_times(preview["next"], timing["timezone"], console.zone)
         static_table(times, key="editor_next", noun="scheduled time")
         if preview["clock_change"]:

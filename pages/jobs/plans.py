@@ -11,7 +11,7 @@ from app.client.saving import apply_plan
 from app.console.session import Console
 from app.console.table import static_table
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import fire_times, plain
+from app.console.widgets.format import fire_times, plain, status_badge
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -31,12 +31,12 @@ def show_plan(plan: types.JobPlan, *, can_run: bool = True) -> None:
             st.caption(plain(impact["words"]))
     for item in plan["warnings"]:
         message = f"{item['message']} ({item['policy_name']})"
-        st.markdown(f":orange-badge[:material/warning: {plain(message)}]")
+        st.markdown(f":orange[:material/warning: {plain(message)}]")
     if plan["allowed"] and can_run:
-        st.markdown(":green-badge[:material/verified: All policies allow this]")
+        st.markdown(status_badge("All policies allow this", "green"))
     for item in plan["violations"]:
         message = f"{item['message']} ({item['policy_name']})"
-        st.markdown(f":red-badge[:material/gavel: {plain(message)}]")
+        st.markdown(f":red[:material/gavel: {plain(message)}]")
     if not plan["violations"]:
         for problem in plan["against"]:
             field = problem["field"].replace("webhook.url", "the URL")

@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.format import clock, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import section
 from engine.core.english import counted
 from engine.core.failure_text import failure_text
@@ -36,7 +36,7 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
         with section(suggestion["title"], key=f"repair_{index}"):
             color = COLORS[suggestion["priority"]]
             share = (
-                f":{color}-badge[{suggestion['seen']} of {suggestion['of']}] "
+                status_badge(f"{suggestion['seen']} of {suggestion['of']}", color) + " "
                 if suggestion["of"]
                 else ""
             )
@@ -79,7 +79,7 @@ def _errors(advice: types.Repairs) -> None:
     if len(groups) > 1:
         for group in groups:
             error = failure_text(group) or f"status {group['status_code']}"
-            note = "" if group["has_rule"] else " :gray-badge[no rule matches]"
+            note = "" if group["has_rule"] else f" {status_badge('no rule matches')}"
             st.markdown(f"**{counted(group['count'], 'failure')}:** {plain(error)}{note}")
     elif groups and not groups[0]["has_rule"]:
         st.caption("No troubleshooting rule matches this error.")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain, status_badge
 from app.console.widgets.moments import moment_choice
 from app.console.widgets.reasons import link_reason
 
@@ -41,7 +41,7 @@ def why(console: Console, job: types.Job) -> None:
         return
     explanation = console.client.jobs.explain(job["id"], at=selected_time or None)
     color, label = BADGES[explanation["verdict"]]
-    st.markdown(f"**{clock(explanation['at'], zone)}** :{color}-badge[{label}]")
+    st.markdown(f"**{clock(explanation['at'], zone)}** {status_badge(label, color)}")
     st.markdown(plain(localize_timestamps(explanation["words"], zone)))
     if explanation["execution_id"] and explanation["verdict"] in ("ran", "open"):
         console.link("Open run", "execution", id=explanation["execution_id"])

@@ -232,7 +232,7 @@ def _show_preview(console: Console, preview: types.PolicyPreview, *, of_jobs: bo
         (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
     )
     summary = preview["words"]
-    st.markdown(f":{color}-badge[{icon} {plain(summary[:1].upper() + summary[1:])}]")
+    st.markdown(f":{color}[{icon} {plain(summary[:1].upper() + summary[1:])}]")
     for advice in preview["advice"]:
         message = _ADVICE[advice["says"]].format(
             rule=plain(advice["rule"]), other=plain(advice["other"])

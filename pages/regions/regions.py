@@ -24,7 +24,7 @@ from app.console.table import (
     table,
     text,
 )
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state, header, section, unreachable
 from app.console.widgets.resource_form import new_resource_button
 from engine.core.english import counted
@@ -126,15 +126,13 @@ def _notices(console: Console, response: types.RegionStates) -> None:
         if _state(region) in ("away", "silent", "returned") or region["elsewhere"] or region["why"]:
             _notice(console, region)
     if jobs := response["unplaced_jobs"]:
-        st.markdown(
-            f":red-badge[nowhere] {counted(jobs, 'job')} cannot run in any available region"
-        )
+        st.markdown(f":red[{counted(jobs, 'job')} cannot run in any available region.]")
 
 
 def _notice(console: Console, region: types.RegionStatus) -> None:
     """Show what happened to a region, with a button that lists its jobs."""
     state, name = _state(region), region["region"]
-    label = f":{STATES[state]}-badge[{state}]"
+    label = status_badge(state, STATES[state])
     with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
         st.markdown(f"{label} **{plain(name)}** {_status_text(console, region)}", width="content")
         if region["elsewhere"]:

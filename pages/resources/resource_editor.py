@@ -188,7 +188,7 @@ def _notes(writing: Draft, stored: Json | None, kind: types.ResourceKind) -> Non
                 "saved since"
             )
         with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
-            st.markdown(f":orange-badge[:material/edit_note: {note}]", width="content")
+            st.markdown(f":orange[:material/edit_note: {note}]", width="content")
             if st.button("Discard", type="tertiary", key="writing_discard"):
                 writing.discard()
                 st.rerun()

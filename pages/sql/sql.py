@@ -139,14 +139,14 @@ def _ask(console: Console) -> None:
                 st.session_state[FILLED_WITH] = st.query_params[QUERY] = translation["query"]
             st.session_state[TEXT] = translation["sql"]
     if translation.get("message"):
-        st.markdown(f":orange-badge[:material/help: {plain(translation['message'])}]")
+        st.markdown(f":orange[:material/help: {plain(translation['message'])}]")
     elif translation.get("reading"):
         st.caption(f"Read as: {plain(translation['reading'])}")
     elif translation.get("provider") not in (None, "grammar", "saved"):
         notice = (
             f"Written by the language model {translation['provider']}: review it before you run it"
         )
-        st.markdown(f":violet-badge[:material/smart_toy: {plain(notice)}]")
+        st.markdown(f":violet[:material/smart_toy: {plain(notice)}]")
 
 
 def _link(sql: str, query: types.Query | None) -> None:

@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.table import Column, Link, badge, table, text
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.format import clock, percent, plain
+from app.console.widgets.format import clock, percent, plain, status_badge
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import new_resource_button
 from engine.core.english import counted
@@ -68,11 +68,11 @@ def render(console: Console) -> None:
 
 def _notice(console: Console, target: types.TargetUse) -> None:
     """Show why a target's circuit breaker is open or was set manually."""
-    by = f" by {plain(target['by'])}" if target["by"] else ""
+    by = f" by {target['by']}" if target["by"] else ""
     until = f" until {clock(target['until'], console.zone)}" if target["until"] else ""
     since = f"since {clock(target['since'], console.zone)}"
     reason = f": {plain(target['reason'])}" if target["reason"] else ""
-    badge = f":{COLORS[target['state']]}-badge[{LABELS[target['state']]}{by}]"
+    badge = status_badge(LABELS[target["state"]] + by, COLORS[target["state"]])
     waiting = f" · {counted(target['waiting'], 'run')} waiting" if target["waiting"] else ""
     st.markdown(f"{badge} **{plain(target['target'])}** {since}{until}{reason}{waiting}")
 

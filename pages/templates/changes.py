@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import streamlit as st
 
-from app.console.widgets.format import plain
+from app.console.widgets.format import plain, status_badge
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 Side = Literal["mine", "theirs"]
 SIDES: dict[Side, str] = {"mine": "Keep mine", "theirs": "Use the template's"}
 KINDS = {
-    "conflict": ":red-badge[:material/call_split: conflict]",
-    "updated": ":green-badge[updated]",
-    "kept": ":blue-badge[yours, kept]",
-    "agreed": ":gray-badge[the same on both sides]",
+    "conflict": status_badge("conflict", "red"),
+    "updated": status_badge("updated", "green"),
+    "kept": status_badge("yours, kept", "blue"),
+    "agreed": status_badge("the same on both sides", "gray"),
 }
 UNSCROLLED_LENGTH_MAX = 300
 HEADS = {"base": "As installed", "mine": "The job now", "theirs": "From the template"}
@@ -28,7 +28,9 @@ HEADS = {"base": "As installed", "mine": "The job now", "theirs": "From the temp
 def show_changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
     """Show the fields that differ, conflicts first, and return the side chosen for each."""
     for release in plan["news"]:
-        st.markdown(f":violet-badge[{release['version']}] &nbsp;{plain(release['changes'])}")
+        st.markdown(
+            f"{status_badge(release['version'], 'violet')} &nbsp;{plain(release['changes'])}"
+        )
     for variable in plan["needs"]:
         st.markdown(plain(f"{variable['title']} {variable['reason']}."))
     if plan["conflicts"]:

@@ -253,12 +253,19 @@ def signed_percent(change: float) -> str:
     return f"{change:+,.0%}".replace("-", "\N{MINUS SIGN}")
 
 
-def status_badge(status: str | None) -> str:
-    """Format a status as a coloured Markdown badge."""
-    label = status or "none"
-    if status_color(label) == "pink":  # Streamlit has no badge of this colour
-        return f':small[:color[{label}]{{background="{STATUS_COLOR[label]}40"}}]'
-    return f":{status_color(label)}-badge[{label}]"
+def status_badge(label: str | None, color: str = "") -> str:
+    """Return the Markdown for the `badge` of a table, by default in the colour of its status.
+
+    >>> status_badge("failed"), status_badge("paused", "blue")
+    (':red-badge[failed]', ':blue-badge[paused]')
+    """
+    label = label or "none"
+    color, text = color or status_color(label), plain(label)
+    if color == "green":
+        return f":small[:green[●]] :gray[{text}]"
+    if color == "pink":  # Streamlit has no badge of this colour
+        return f':small[:color[{text}]{{background="{STATUS_COLOR["missed"]}40"}}]'
+    return f":{color}-badge[{text}]"
 
 
 def status_color(status: str) -> str:

@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.button_keys import subject_key
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.moments import read_moment
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def pause_banner(console: Console, job: Mapping[str, Any]) -> None:
     note = f": {plain(pause['note'])}" if pause["note"] else ""
     with st.container(horizontal=True, vertical_alignment="center", key="pause_banner"):
         summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
-        st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
+        st.markdown(f"{status_badge('paused')} {summary}", width="stretch")
         if console.may("pause:delete", job["namespace"]) and st.button(
             "Resume", icon=":material/play_arrow:", key=subject_key("job_resume", pause["id"])
         ):

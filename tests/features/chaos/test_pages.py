@@ -18,7 +18,7 @@ def create_experiment(pages: Pages, name: str) -> None:
 @pytest.mark.parametrize(
     ("state", "badge"),
     [
-        ("held", ":green-badge[passed]"),
+        ("held", ":small[:green[●]] :gray[passed]"),
         ("broken", ":red-badge[failed]"),
         ("unknown", ":orange-badge[inconclusive]"),
     ],

@@ -363,5 +363,5 @@ def test_an_interval_heartbeat_shows_its_next_ping_and_no_offset(node: PageNode)
     job = node.create_job("pinged", schedule="@every 24h", dispatch=heartbeat, enabled=True)
     assert jobs_table(node, jobs_q="pinged")["Schedule"] == ["Every 24 hours"]
     shown = texts(node.pages.open("jobs.job", id=job["id"]))
-    assert "The next ping is expected" in shown
+    assert "The next ping is due" in shown
     assert "offset" not in shown
