@@ -1,4 +1,4 @@
-"""Tests that no console page has serious accessibility violations in either theme.
+"""Tests that no console page violates WCAG A or AA in either theme.
 
 Pages that another browser test checks with more content are not repeated here. All pages have the
 same sidebar, so only the first two include it.
@@ -95,16 +95,27 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "sql?query=lateness-by-hour",
         "cluster",
         "workers",
+        "backups",
+        "audit",
+        "namespaces",
+        "policies",
+        "compliance",
+        "integrations",
+        "fleet",
+        "triggers",
+        "cost_details",
+        "capacity_plan",
+        "circuit_breakers",
     ],
 )
-def test_page_has_no_serious_accessibility_violations(
+def test_page_has_no_accessibility_violations(
     console: str, tab: Page, names: dict[str, str], path: str
 ) -> None:
     navigate(tab, f"{console}/{path.format(**names)}")
     assert not accessibility_violations(tab, sidebar=path in ("", "jobs"))
 
 
-def test_job_statistics_have_no_serious_accessibility_violations(
+def test_job_statistics_have_no_accessibility_violations(
     console: str, tab: Page, names: dict[str, str]
 ) -> None:
     navigate(tab, f"{console}/job?id={names['job']}&job_tab=Runs&runs_view=Statistics")

@@ -15,21 +15,17 @@ from tests.kit.console import THEMES, idle
 pytestmark = pytest.mark.browser
 
 AXE = {
-    "runOnly": ["wcag2a", "wcag2aa", "wcag21aa"],
-    # Streamlit's own metric sparklines have no text alternative.
-    "rules": {"svg-img-alt": {"enabled": False}},
+    "runOnly": ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"],
     "resultTypes": ["violations"],
 }
 COLORS = {"runOnly": {"type": "rule", "values": ["color-contrast"]}, "resultTypes": ["violations"]}
 """Checks color contrast only, since nothing else differs between themes."""
-STREAMLIT_ELEMENTS = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
 
 
 def accessibility_violations(page: Page, *, sidebar: bool = True) -> list[tuple[str, str, object]]:
-    """Return serious and critical axe violations in both themes as (theme, rule, element).
+    """Return the WCAG A and AA violations in both themes as (theme, rule, element).
 
-    Streamlit's own elements are excluded. A page is dimmed while it refreshes, so any violations
-    are checked a second time.
+    A page is dimmed while it refreshes, so any violations are checked a second time.
     """
     violations: list[tuple[str, str, object]] = []
     # Changing the theme redraws the page, so start with the current theme.
@@ -48,7 +44,7 @@ def accessibility_violations(page: Page, *, sidebar: bool = True) -> list[tuple[
 def current_accessibility_violations(
     page: Page, rules: dict[str, Any] = AXE, *, sidebar: bool = True
 ) -> list[tuple[str, object]]:
-    """Return the serious and critical axe violations in the current theme."""
+    """Return the WCAG A and AA violations, of any impact, in the current theme."""
     page.wait_for_function("!document.querySelector('[data-stale=true]')")
     if not page.evaluate("'axe' in window"):
         page.evaluate(Axe().axe_script)
@@ -58,9 +54,7 @@ def current_accessibility_violations(
     return [
         (violation["id"], node["target"])
         for violation in page.evaluate(run, [excluded, rules])
-        if violation["impact"] in ("serious", "critical")
         for node in violation["nodes"]
-        if not any(part in str(node["target"]) + node["html"] for part in STREAMLIT_ELEMENTS)
     ]
 
 
