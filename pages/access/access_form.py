@@ -142,7 +142,7 @@ def _preview(name: str, role: Mapping[str, Any], namespaces: Sequence[str]) -> N
     allowed = [text for permission, text in available.items() if permits(role, permission)]
     others = [text for text in (ABILITIES | CLUSTER_ABILITIES).values() if text not in allowed]
     scope = plain(_describe_scope(namespaces)) or "the chosen namespaces"
-    with st.container(border=True, gap="xsmall"):
+    with st.container(gap="xsmall"):
         st.markdown(f"**What {plain(name) or 'the user'} will be able to do in {scope}**")
         if allowed:
             st.markdown(f":green[:material/check:] {', '.join(allowed).capitalize()}.")

@@ -35,7 +35,7 @@ def keys(console: Console, *, is_admin: bool, has_roles: bool) -> None:
     keys_by_name = {
         key["name"]: key for key in console.client.keys.list() if _applies(key, console.namespace)
     }
-    left, right = st.columns([3, 2])
+    left, right = st.columns([3, 2], gap="large")
     with right:
         _form(console, is_admin=is_admin, has_roles=has_roles)
     with left:

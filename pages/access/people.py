@@ -9,7 +9,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import manual_link
-from app.console.widgets.layout import header
+from app.console.widgets.layout import header, view_tabs
 from app.console.widgets.resource_form import new_resource_button
 from engine.model.permission import NAMESPACE_ADMIN
 from pages.access.access_form import access_form, show_new_password
@@ -43,19 +43,18 @@ def render(console: Console) -> None:
     is_admin = console.client.auth.can_i(permission="admin:users")["allowed"]
     manages_people = is_admin or NAMESPACE_ADMIN in console.client.auth.whoami()["permissions"]
     with header("Access", "" if manages_people else "API keys for your programs"):
-        view = KEYS
-        if manages_people:
-            view = st.segmented_control(
-                "View",
-                [PEOPLE, ROLES, KEYS, OWNERS] if is_admin else [PEOPLE, KEYS],
-                default=PEOPLE,
-                required=True,
-                label_visibility="collapsed",
-                key="people_view",
-                bind="query-params",
-            )
         if is_admin:
             new_resource_button(console, "user", "Give access", access_form, is_primary=True)
+    if not manages_people:
+        _show_view(console, KEYS, is_admin=False, manages_people=False)
+        return
+    views = [PEOPLE, ROLES, KEYS, OWNERS] if is_admin else [PEOPLE, KEYS]
+    view, tab = view_tabs(views, key="people_view")
+    with tab:
+        _show_view(console, view, is_admin=is_admin, manages_people=True)
+
+
+def _show_view(console: Console, view: str, *, is_admin: bool, manages_people: bool) -> None:
     if not console.person:
         st.warning(LOGINS_OFF, icon=":material/lock_open:")
     show_new_password()

@@ -65,7 +65,7 @@ def render(console: Console) -> None:
     ids = [record["id"] for record in response["records"]]
     view = (period.params, {name: filters[name] for name in filters if not name.endswith("_time")})
     chosen = chosen_id(TABLE, "record", ids[0] if ids else "", view)
-    left, right = st.columns([7, 3])
+    left, right = st.columns([3, 1], gap="medium")
     with left:
         if response["records"]:
             _records(console, response, chosen, view)
@@ -84,32 +84,38 @@ def render(console: Console) -> None:
 
 def _filters(console: Console, period: TimeRange) -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
-    with st.container(horizontal=True):
+    with st.container(horizontal=True, vertical_alignment="center", key="filters_audit"):
         filters: dict[str, Any] = {
-            "q": st.text_input("Search", key="audit_words", bind="query-params", width=150),
-            "user_id": st.text_input("User", key="audit_who", bind="query-params", width=140),
-            "resource": st.text_input(
-                "Resource",
-                key="audit_on",
-                bind="query-params",
-                width=180,
-                help=(
-                    "The resource that was affected: a job's id or namespace/name, a run, or "
-                    "a key such as secret/shop/token."
-                ),
-            ),
+            "q": _field("Search", "audit_words", "Search", 200),
+            "user_id": _field("User", "audit_who", "User", 140),
+            "resource": _field("Resource", "audit_on", "Job, run or secret/shop/token", 240),
             "namespace": console.namespace,
             "start_time": period.since or "",
             "end_time": period.until or "",
         }
         outcome = st.segmented_control(
-            "Outcome", list(OUTCOMES), key="audit_outcome", bind="query-params"
+            "Outcome",
+            list(OUTCOMES),
+            key="audit_outcome",
+            bind="query-params",
+            label_visibility="collapsed",
         )
     if filters["namespace"]:
         st.caption(f"Only records of the namespace {plain(filters['namespace'])} are shown.")
     if outcome:
         filters["success"] = OUTCOMES[outcome]
     return {name: value for name, value in filters.items() if value != ""}
+
+
+def _field(label: str, key: str, placeholder: str, width: int) -> str:
+    return st.text_input(
+        label,
+        key=key,
+        bind="query-params",
+        placeholder=placeholder,
+        label_visibility="collapsed",
+        width=width,
+    )
 
 
 def _export(console: Console, filters: dict[str, Any]) -> None:

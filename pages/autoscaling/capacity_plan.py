@@ -35,9 +35,12 @@ def render(console: Console) -> None:
         parent=("Capacity", partial(console.go, "reports", report="capacity")),
     ):
         status_actions(console, "scaler", "autoscaler")
+    summary = st.container()
     scaler = _scaler(console)
     namespaces = [console.namespace] if console.namespace else None
     plan = console.client.capacity.plan(scaler=scaler, namespace=namespaces)
+    with summary:
+        panel(parts.answer(*_summary(plan)), key="capacity_summary")
     _plan(console, plan)
     _hours(console, plan["hours"])
     _backtest(console, scaler, namespaces)
@@ -58,14 +61,18 @@ def _scaler(console: Console) -> str | None:
     return name
 
 
+def _summary(plan: types.CapacityPlan) -> tuple[str, str]:
+    """Return the peak number of workers, and the total work and its cost."""
+    runs = f"{counted(plan['runs'], 'run')} of {counted(plan['jobs'], 'job')}"
+    cost = "" if plan["cost"] is None else f", at a cost of {plan['cost']:,.2f}"
+    return (
+        f"The next day needs up to {counted(plan['most'], 'worker')}.",
+        f"That is {plan['worker_hours']:,.1f} worker-hours for {runs}{cost}.",
+    )
+
+
 def _plan(console: Console, plan: types.CapacityPlan) -> None:
-    caption = f"{counted(plan['runs'], 'run')} of {counted(plan['jobs'], 'job')}"
-    with section("Workers needed over the next day", caption, key="capacity_plan"):
-        with st.container(horizontal=True):
-            st.metric("Worker-hours", f"{plan['worker_hours']:,.1f}")
-            st.metric("Peak workers", f"{plan['most']:,}")
-            if plan["cost"] is not None:
-                st.metric("Cost", f"{plan['cost']:,.2f}")
+    with section("Workers needed over the next day", key="capacity_plan"):
         chart = forecast_chart(
             "Workers needed", "number", plan["points"], console.zone, requested="workers"
         )

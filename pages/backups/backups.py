@@ -9,6 +9,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page, Tab
+from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state, header, section
@@ -51,6 +52,11 @@ def render(console: Console) -> None:
         return
     specs = {spec["name"]: spec for spec in console.client.backups.list()}
     on_data_disk = console.client.backups.list_folders()["on_data_disk"]
+    if latest := max(filter(None, (status["through"] for status in backups)), default=None):
+        sentence = f"The cluster is backed up through {clock(latest, console.zone)}."
+    else:
+        sentence = "There is no backup to restore yet."
+    panel(parts.answer(sentence), key="latest_backup")
     for status in backups:
         if spec := specs.get(status["backup"]):  # unless it was deleted a moment ago
             _backup_card(console, status, spec, on_data_disk)

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from datetime import date
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.console.page import Page
+from app.console.panel import panel, parts
 from app.console.session import Console, show_failure
-from app.console.table import by_column, static_table
+from app.console.table import by_column, static_table, text
 from app.console.widgets.button_keys import resource_key, subject_key
-from app.console.widgets.format import exact_time, plain
+from app.console.widgets.format import format_time_range, plain, short_day
 from app.console.widgets.layout import confirm_button, empty_state, header, section
 from app.console.widgets.upload import uploaded_text
 from app.formats.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
-from engine.core.english import SHORT_WEEKDAYS
+from engine.core.english import SHORT_WEEKDAYS, counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -44,6 +46,15 @@ NEW: Final = "new calendar"
 _SAVED: Final = "_calendar_saved"
 
 
+class _Closure(NamedTuple):
+    """A closed period. `first` and `last` are ISO dates or timestamps, and `period` is shown."""
+
+    first: str
+    last: str
+    period: str
+    reason: str
+
+
 def render(console: Console) -> None:
     calendars = console.client.calendars.list()["calendars"]
     names = [calendar["name"] for calendar in calendars]
@@ -56,15 +67,18 @@ def render(console: Console) -> None:
             key="calendar_name",
             bind="query-params",
             label_visibility="collapsed",
+            width=240,
         )
     stored = None if chosen in (NEW, None) else console.client.calendars.read(chosen)
     if stored:
+        panel(parts.answer(*_summary(stored, console.zone)), key="calendar_summary")
         _warnings(stored)
-    left, right = st.columns([1, 1])
-    if console.may("calendar:update"):
-        with left:
+    may_edit = console.may("calendar:update")
+    left, right = st.columns(2, gap="large") if may_edit else (st.container(), None)
+    if right:
+        with right:
             _form(console, stored)
-    with right if console.may("calendar:update") else st.container():
+    with left:
         if stored:
             _closures(console, stored)
             _using_jobs(console, stored)
@@ -78,42 +92,74 @@ def render(console: Console) -> None:
             )
 
 
+def _all_closures(calendar: types.BusinessCalendar, zone: str) -> list[_Closure]:
+    """Return a calendar's holidays, closed dates and events, the earliest first."""
+    closures = [
+        _Closure(day["from"], day["to"], _days(day["from"], day["to"]), day["label"])
+        for day in calendar["closed"]
+    ]
+    closures += [_Closure(day, day, _days(day, day), "closed date") for day in calendar["dates"]]
+    closures += [
+        _Closure(
+            span["from"],
+            span["until"],
+            format_time_range(span["from"], span["until"], zone),
+            span["label"],
+        )
+        for span in calendar["spans"]
+    ]
+    return sorted(closures)
+
+
+def _days(first: str, last: str) -> str:
+    """Format a range of ISO dates.
+
+    >>> _days("2027-01-01", "2027-01-01"), _days("2027-01-01", "2027-01-02")
+    ('Fri 1 Jan', 'Fri 1 Jan – Sat 2 Jan')
+    """
+    return " – ".join(short_day(date.fromisoformat(day)) for day in dict.fromkeys((first, last)))
+
+
+def _summary(calendar: types.BusinessCalendar, zone: str) -> tuple[str, str]:
+    """Return the next closure apart from the weekly ones, and how many jobs use the calendar."""
+    users = f"Used by {counted(len(calendar['jobs']), 'job')}." if calendar["jobs"] else ""
+    today = _today()
+    for closure in _all_closures(calendar, zone):
+        if closure.last >= today:
+            return f"The next closure is {closure.period}: {closure.reason}.", users
+    return "No holiday or closed date is coming up.", users
+
+
 def _warnings(calendar: types.BusinessCalendar) -> None:
     for warning in calendar.get("warnings", ()):
         st.warning(plain(f"{warning[0].upper()}{warning[1:]}."), icon=":material/warning:")
 
 
 def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
-    description = f"not listing the weekly closed days · known through {calendar['through']}"
+    description = f"besides the weekly ones · known through {calendar['through']}"
     if (events := calendar.get("events")) and events["last"]:
         description += f" · last event on {events['last']}"
     with section("Closed days", description, key="closed"):
-        starts = [day["from"] for day in calendar["closed"]]
-        starts += [span["from"] for span in calendar["spans"]]
-        years = sorted({text[:4] for text in starts + calendar["dates"]})
+        closures = _all_closures(calendar, console.zone)
+        years = sorted({closure.first[:4] for closure in closures})
         if not years:
             st.caption("This calendar has no holidays or other closed dates.")
             return
         now = _today()[:4]
         year = st.selectbox(
-            "Year", years, years.index(now) if now in years else 0, key="calendar_year"
+            "Year",
+            years,
+            years.index(now) if now in years else 0,
+            key="calendar_year",
+            label_visibility="collapsed",
+            width=120,
         )
         rows = [
-            (closure["from"], closure["to"], closure["label"])
-            for closure in calendar["closed"]
-            if closure["from"].startswith(year)
+            (text(closure.period), closure.reason)
+            for closure in closures
+            if closure.first.startswith(year)
         ]
-        rows += [(text, text, "closed date") for text in calendar["dates"] if text.startswith(year)]
-        rows += [
-            (
-                exact_time(span["from"], console.zone),
-                exact_time(span["until"], console.zone),
-                span["label"],
-            )
-            for span in calendar["spans"]
-            if span["from"].startswith(year)
-        ]
-        values = by_column(["from", "to", "reason"], sorted(rows))
+        values = by_column(["when", "reason"], rows)
         static_table(values, key="closures_table", noun="closure", wrapped=("reason",))
 
 
@@ -158,18 +204,15 @@ def _form(console: Console, stored: types.BusinessCalendar | None) -> None:
     version = f"{base['name']}_{stored['version'] if stored else 0}"
     with section("Edit calendar" if stored else "New calendar", key="calendar_form"):
         document = _fields(console, base, version)
-        save, check = st.columns(2)
+        buttons = st.container(horizontal=True)
         unread = document is None
-        previewed = check.button(
-            "Preview", icon=":material/visibility:", width="stretch", disabled=unread
-        )
+        previewed = buttons.button("Preview", icon=":material/visibility:", disabled=unread)
         if previewed and document:
             _preview(console, document)
-        saved = save.button(
+        saved = buttons.button(
             "Save",
             type="primary",
             icon=":material/check:",
-            width="stretch",
             disabled=unread,
             key=subject_key("save_calendar", version),
         )
@@ -256,7 +299,7 @@ def _preview(console: Console, document: types.CalendarRequest) -> None:
     _warnings(preview)
     coming = [(day["from"], day["label"]) for day in preview["closed"] if day["to"] >= _today()]
     coming += [(day, "closed date") for day in preview["dates"] if day >= _today()]
-    lines = [f"- {day} {plain(label)}" for day, label in sorted(coming)[:8]]
+    lines = [f"- {_days(day, day)} {day[:4]}: {plain(label)}" for day, label in sorted(coming)[:8]]
     st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")
 
 

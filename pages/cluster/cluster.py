@@ -5,13 +5,14 @@ from __future__ import annotations
 import contextlib
 import functools
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 import streamlit as st
 
 from app.client.errors import Unreachable
 from app.console.page import Page, Tab
+from app.console.panel import Element, panel, parts
 from app.console.session import Console
 from app.console.table import Cell, badge, static_table
 from app.console.widgets.format import clock, manual_link, plain
@@ -30,6 +31,8 @@ TAB = Tab("Nodes", keywords="cluster leader raft health alarms")
 ROLE_COLORS = {"leader": "violet", "follower": "green", "learner": "blue", "unreachable": "red"}
 CATCH_UP_OPTION = "Run them according to each job's policy"
 MOST_CURRENT = "the most current node"
+HISTORY_LAG_MAX = 1_000
+"""The number of log entries by which the history may be behind without a warning."""
 HANDOVER_POLLS = 12
 HANDOVER_POLL_S = 0.25
 
@@ -157,6 +160,7 @@ def _live(console: Console) -> None:
         unreachable(error)
         return
     history = status["history"]
+    panel(parts.answer(*_health(status)), key="cluster_health")
     for alarm in status.get("alarms", []):
         topic = status.get("alarm_manual", {}).get(alarm, AlarmCode.OTHER.topic)
         st.error(f"{plain(alarm)} {_help_link(topic)}", icon=":material/error:")
@@ -184,34 +188,6 @@ def _live(console: Console) -> None:
             "in the order of their scheduled times.",
             icon=":material/hourglass_top:",
         )
-    row = st.columns(4)
-    row[0].metric("Leader", status["leader"] or "none")
-    row[1].metric(
-        "Election term",
-        status["term"],
-        help="Increases with each leader election.",
-    )
-    row[2].metric(
-        "Log index",
-        f"{status['applied_index']:,}",
-        f"{status['log_entries']:,} entries retained",
-        help="The number of changes that this node has applied from the replicated Raft log.",
-        delta_color="gray",
-        delta_arrow="off",
-    )
-    row[3].metric(
-        "Run history",
-        f"{history['rows']:,} rows",
-        f"{history['lag_entries']:,} log entries behind",
-        delta_color="orange" if history["lag_entries"] > 1000 else "gray",
-        delta_arrow="off",
-    )
-    if history.get("oldest"):
-        st.caption(
-            f"The history has the runs since {clock(history['oldest'], console.zone)} "
-            f"and takes {history['bytes'] / 1e6:,.0f} MB. Retention: "
-            f"{plain(', '.join(history['retention']))}."
-        )
     if history["fault"]:
         st.error(
             f"**This node's history is not being written.** {plain(history['fault'])}  "
@@ -236,11 +212,47 @@ def _live(console: Console) -> None:
         }
         static_table(values, key="cluster_nodes", noun="node")
     if len(status["nodes"]) == 1:
-        st.markdown(
+        st.caption(
             "This cluster has one node, so there is no failover. You can "
             f"{manual_link('operations/membership#add-a-node', 'add nodes')} without losing jobs "
             "or history."
         )
+    panel(parts.section("Storage", "", *_storage(status, console.zone)), key="cluster_storage")
+
+
+def _health(status: types.ClusterStatus) -> tuple[str, str]:
+    """Return the most important fact about the cluster, and which node is its leader."""
+    nodes = counted(len(status["nodes"]), "node")
+    if not status["leader"]:
+        return "The cluster has no leader.", f"An election needs a majority of its {nodes}."
+    leader = f"{status['leader']} is the leader, in election term {status['term']}."
+    if lost := sum(node["role"] == "unreachable" for node in status["nodes"]):
+        return f"{lost} of {nodes} cannot be reached.", leader
+    if status.get("held"):
+        return "This node is on standby, and runs no jobs.", leader
+    if status.get("alarms") or status.get("planning_faults") or status["history"]["fault"]:
+        return "The cluster needs attention.", leader
+    return "The cluster is healthy.", leader
+
+
+def _storage(status: types.ClusterStatus, zone: str) -> Iterator[Element]:
+    """Yield the lines about this node's run history and replicated log."""
+    history = status["history"]
+    size = f"{history['rows']:,} rows"
+    if history.get("oldest"):
+        size += f" since {clock(history['oldest'], zone)}, in {history['bytes'] / 1e6:,.0f} MB"
+    is_behind = history["lag_entries"] > HISTORY_LAG_MAX
+    lag = f"{history['lag_entries']:,} log entries behind" if history["lag_entries"] else ""
+    yield parts.line(
+        "Run history",
+        size,
+        parts.toned(lag, "warn" if is_behind else "muted"),
+        tone="warn" if is_behind or history["fault"] else "good",
+    )
+    if retention := history.get("retention"):
+        yield parts.line("Retention", ", ".join(retention), tone="muted")
+    log = f"{status['applied_index']:,} entries applied, {status['log_entries']:,} retained"
+    yield parts.line("Raft log", log, tone="muted")
 
 
 def _show_progress(node: dict[str, Any]) -> None:

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.page import Tab
+from app.console.panel import Element, element, panel, parts
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.widgets.format import plain
 from app.console.widgets.layout import header, section
 from app.features.compliance.client import download_report, status_label, totals
 
@@ -22,12 +22,8 @@ TAB = Tab(
     with_logins=True,
     keywords="soc2 hipaa gdpr pci controls evidence attest",
 )
-BADGES: Final = {
-    "failed": ":red-badge[:material/close: {}]",
-    "unknown": ":gray-badge[:material/question_mark: {}]",
-    "passed": ":green-badge[:material/check: {}]",
-}
-"""The badge for each control status, in the order in which controls are listed."""
+TONES: Final[dict[str, parts.Tone]] = {"failed": "bad", "unknown": "warn", "passed": "muted"}
+"""The tone of each control status, in the order in which controls are listed."""
 ACTIVITIES: Final = {
     "access_review": "Access review",
     "restore": "Restore test",
@@ -55,7 +51,7 @@ def render(console: Console) -> None:
         label_visibility="collapsed",
     )
     report = console.client.compliance.read_framework(chosen)
-    left, right = st.columns([3, 1])
+    left, right = st.columns([5, 2], gap="large")
     with left:
         _controls(report)
     with right:
@@ -64,24 +60,30 @@ def render(console: Console) -> None:
 
 
 def _controls(report: types.FrameworkReport) -> None:
-    controls = sorted(report["controls"], key=lambda control: [*BADGES].index(control["status"]))
-    with section(totals(report), report["edition"], key="controls"):
-        for control in controls:
-            badge = BADGES[control["status"]].format(status_label(control))
-            name = f"**{plain(control['control_id'])}** {plain(control['control_name'])}"
-            st.markdown(f"{badge} {name}")
-            fix = control["remediation"] and f"  \n**Remediation:** {plain(control['remediation'])}"
-            st.caption(f"{plain(control['evidence'])}{fix}")
+    controls = sorted(report["controls"], key=lambda control: [*TONES].index(control["status"]))
+    listed = parts.section("Controls", report["edition"], *map(_control, controls))
+    panel(parts.answer(f"{totals(report)}."), listed, key="controls")
     st.caption(
         "This is evidence for an auditor. It is not a certification, and it does not cover the "
         "whole framework."
     )
 
 
+def _control(control: types.ControlResult) -> Element:
+    """Return a control's name and status, which unfold to its evidence and remediation."""
+    status = parts.toned(status_label(control), TONES[control["status"]])
+    title = element(
+        "span", element("b", control["control_id"]), f" {control['control_name']} · ", status
+    )
+    fix = control["remediation"]
+    remediation = element("p", element("b", "Remediation: "), fix) if fix else None
+    return parts.fold(title, element("p.muted", control["evidence"]), remediation)
+
+
 def _attest(console: Console) -> None:
     """Show the form for attesting to an activity that Chronos cannot observe."""
     with (
-        section("Manual evidence", "for activities that Chronos cannot observe", key="attest"),
+        section("Manual evidence", "what Chronos cannot observe", key="attest"),
         st.form("attestation", border=False),
     ):
         deed = st.selectbox("Activity", list(ACTIVITIES), format_func=ACTIVITIES.__getitem__)

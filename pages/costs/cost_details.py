@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cache, partial
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -20,7 +20,7 @@ from app.console.table import (
     table,
     text,
 )
-from app.console.widgets.format import plain
+from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import empty_state, header, section
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
 from app.console.widgets.run_filter import RunFilter, run_links
@@ -56,7 +56,7 @@ GROUP_LABELS: Final = {"Rate": "Price"}
 UNGROUPED: Final = "(none)"
 """The name that the API gives to the runs that belong to no group."""
 SHOWN_MAX: Final = 200
-STATES: Final[dict[str, Any]] = {
+STATES: Final[dict[str, str]] = {
     "kept": "green",
     "nearly spent": "orange",
     "will be exceeded": "orange",
@@ -256,7 +256,7 @@ def _group_table(console: Console, group: str, all_entries: list[types.Chargebac
     columns: list[Column[types.ChargebackEntry]] = [
         Column(label, name, order=itemgetter("name")),
         Column("Cost", lambda row: dollars(row["cost"]), order=itemgetter("cost"), style="number"),
-        Column("Share", lambda row: f"{row['percentage']:.1f} %", style="number"),
+        Column("Share", lambda row: f"{row['percentage']:.1f}%", style="number"),
         Column(
             "Runs",
             itemgetter("execution_count"),
@@ -290,12 +290,12 @@ def _budgets(console: Console) -> None:
         "Budgets", "projected from the schedules and the cost of runs so far", key="budgets"
     ):
         for budget in console.client.cost.list_budget_states()["budgets"]:
-            with st.container(horizontal=True, vertical_alignment="center"):
-                st.badge(
-                    STATE_LABELS.get(budget["state"], budget["state"]),
-                    color=STATES[budget["state"]],
-                )
-                st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
+            state = status_badge(
+                STATE_LABELS.get(budget["state"], budget["state"]), STATES[budget["state"]]
+            )
+            st.markdown(
+                f"**{plain(budget['name'])}** &nbsp; {state} &nbsp; {plain(budget['words'])}"
+            )
         with st.container(horizontal=True, vertical_alignment="center"):
             new_resource_button(console, "budget", "New budget")
             console.link("All budgets", "resources", kind="Budgets")

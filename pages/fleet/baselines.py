@@ -116,7 +116,7 @@ def _plan(console: Console, name: str) -> None:
             )
             cluster = plain(cluster_plan["cluster"])
             st.markdown(
-                f"- **{cluster}**: {badge if cluster_plan['fault'] else ''}{plain(summary)}"
+                f"- **{cluster}**: {badge if cluster_plan['fault'] else ''} {plain(summary)}"
             )
         if console.may("baseline:update"):
             effect = "This version will be enforced on these clusters until the next push."

@@ -14,6 +14,7 @@ from app.console.session import Console, show_error
 from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import clock, percent, plain, status_badge
 from app.console.widgets.layout import empty_state, section, unreachable
+from app.console.widgets.states import show_health
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -44,6 +45,8 @@ def clusters(console: Console) -> None:
             key="fleet",
         )
         return
+    states = [(LABELS[cluster["state"]], COLORS[cluster["state"]]) for cluster in fleet]
+    show_health("cluster", states, key="fleet")
     unhealthy = [cluster for cluster in fleet if cluster["why"]]
     for cluster in unhealthy[:NOTICES_MAX]:
         _notice(console, cluster)

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.layout import header
+from app.console.widgets.layout import header, view_tabs
 from app.console.widgets.resource_form import new_resource_button
 from pages.fleet.baselines import baselines
 from pages.fleet.clusters import clusters
@@ -31,22 +31,18 @@ NEW: Final = {CLUSTERS: ("cluster", "New cluster"), BASELINES: ("baseline", "New
 
 def render(console: Console) -> None:
     with header("Fleet", f"other clusters and their health · {console.times}"):
-        view = st.segmented_control(
-            "View",
-            [CLUSTERS, UPGRADES, BASELINES]
-            if console.may("baseline:read")
-            else [CLUSTERS, UPGRADES],
-            default=CLUSTERS,
-            required=True,
-            label_visibility="collapsed",
-            key="fleet_view",
-            bind="query-params",
-        )
-        if view in NEW:
+        actions = st.container(width="content")
+    views = (
+        [CLUSTERS, UPGRADES, BASELINES] if console.may("baseline:read") else [CLUSTERS, UPGRADES]
+    )
+    view, tab = view_tabs(views, key="fleet_view")
+    if view in NEW:
+        with actions:
             new_resource_button(console, *NEW[view], is_primary=True)
-    if view == UPGRADES:
-        upgrades(console)
-    elif view == BASELINES:
-        baselines(console)
-    else:
-        clusters(console)
+    with tab:
+        if view == UPGRADES:
+            upgrades(console)
+        elif view == BASELINES:
+            baselines(console)
+        else:
+            clusters(console)

@@ -204,7 +204,9 @@ def tonight(now: datetime) -> tuple[datetime, datetime]:
 def _batch_controls() -> tuple[str, str]:
     """Show the tag that selects the batch's jobs, and its deadline. Return both."""
     tag, deadline = (st.query_params.get(name, "") for name in ("batch_tag", "batch_by"))
-    with st.popover(plain(f"{tag or 'All jobs'} by {deadline or 'any time'}"), key="batch"):
+    with st.popover(
+        plain((tag or "All jobs") + (f" by {deadline}" if deadline else "")), key="batch"
+    ):
         return (
             st.text_input("Tag", key="batch_tag", bind="query-params", placeholder="team:data"),
             st.text_input("Deadline", key="batch_by", bind="query-params", placeholder="06:00"),

@@ -14,6 +14,7 @@ from app.client.errors import ApiError, Unreachable
 from app.client.history_import import Account, import_lines, job_mapping_of, label_of, plan_import
 from app.client.past_runs import Reading, own_words, to_document, zone_note, zone_of
 from app.client.sheets import Sheet, form_of
+from app.console.panel import panel, parts
 from app.console.session import Console, show_error
 from app.console.table import Cell, by_column, static_table
 from app.console.widgets.format import exact_time, plain
@@ -319,10 +320,13 @@ def _result(console: Console, chosen: ImportSelection) -> None:
         return
     title = "Dry run: nothing was written" if was_dry else "Imported"
     with section(title, f"label {plain(label)} · {account.lines} rows", key="import_result"):
-        counts = st.columns(3)
-        counts[0].metric("Would be imported" if was_dry else "Imported", account.imported)
-        counts[1].metric("Already imported", account.duplicates)
-        counts[2].metric("Rejected", account.refused)
+        counts = {
+            "Would be imported" if was_dry else "Imported": account.imported,
+            "Already imported": account.duplicates,
+            "Rejected": account.refused,
+        }
+        tiles = (parts.tile(name, "", f"{count:,}", None, None) for name, count in counts.items())
+        panel(parts.tiles(3, *tiles), key="import_counts")
         if status_words := account.told_words():
             descriptions = [
                 f"{plain(entry['word'])} as {entry['status']} ({entry['rows']})"

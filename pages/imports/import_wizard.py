@@ -50,7 +50,7 @@ def render(console: Console) -> None:
     if console.may("execution:create"):
         titles[HISTORY] = "Run history"
     source = _choose_source(titles)
-    left, right = st.columns([3, 2])
+    left, right = st.columns([3, 2], gap="large")
     with left, section("File", "the source is detected automatically", key="import_file"):
         file, text = _input(systems.get(source), titles)
         encoding = resolve_encoding(file) if file and source != HISTORY else ""

@@ -159,7 +159,7 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
         label_visibility="collapsed",
     )
     notices = st.container()
-    left, right = st.columns([2, 1])
+    left, right = st.columns([2, 1], gap="large")
     main, alerts, more = left.container(), left.container(), left.container(gap="xsmall")
     with main:
         _draft_view(console, origin, draft, more, is_form=view == FORM, may_write=may_write)

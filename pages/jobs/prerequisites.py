@@ -89,7 +89,7 @@ def _missing_worker(console: Console, labels: Mapping[str, str], mode: str) -> P
 
 def show_prerequisite(missing: Prerequisite) -> None:
     """Show why a job cannot run yet, and what to change."""
-    with st.container(border=True, gap="xsmall", key="prerequisite"):
+    with st.container(gap="xsmall", key="prerequisite"):
         st.warning(f"**This job cannot run yet.** {missing.problem}", icon=":material/warning:")
         st.markdown(missing.instruction)
         st.code(missing.code, language=None, wrap_lines=True)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.page import Page
+from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.table import (
     Action,
@@ -27,6 +28,7 @@ from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state, header, list_and_details, section
 from app.console.widgets.live import showing_errors
 from app.console.widgets.resource_form import OPEN_PARAM
+from engine.core.english import counted
 from pages.notifications.incident_actions import describe_change, incident_actions, incident_state
 from pages.work.columns import work_table
 from pages.work.work_list import OUTCOME
@@ -66,6 +68,8 @@ def render(console: Console) -> None:
         st.query_params[CHOSEN] = identity
         start_action(TABLE, "Repair", Item(identity, ""))
     if chosen := chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), (namespace, shown)):
+        if shown != "Resolved":
+            panel(parts.answer(_summary(listed)), key="incident_summary")
         rows, details = list_and_details()
         with rows:
             _incidents(console, listed, chosen)
@@ -75,6 +79,16 @@ def render(console: Console) -> None:
         hint = "An incident appears here when a run fails, is missed or is overdue."
         empty_state("No incidents", hint, key="incidents")
     redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
+
+
+def _summary(listed: types.Incidents) -> str:
+    unresolved = sum(incident["state"] != "resolved" for incident in listed["incidents"])
+    scope = f" among the latest {SHOWN:,}" if listed["total"] > SHOWN else ""
+    if not unresolved:
+        return f"All incidents{scope} are resolved."
+    return (
+        f"{counted(unresolved, 'incident')}{scope} {'is' if unresolved == 1 else 'are'} unresolved."
+    )
 
 
 def _first_id(incidents: list[types.Incident]) -> str:
@@ -87,7 +101,7 @@ def _incidents(console: Console, listed: types.Incidents, chosen: str) -> None:
     columns: list[Column[types.Incident]] = [
         Column(
             "Incident",
-            lambda row: lines(text(row["title"], Link("", {CHOSEN: row["id"]})), row["cause"]),
+            lambda row: text(row["title"], Link("", {CHOSEN: row["id"]}), tooltip=row["cause"]),
             order=itemgetter("title"),
             style="prose",
         ),

@@ -92,7 +92,7 @@ def resource_list(
     for resource in _matching(kind, resources):
         ref = ref_of(resource)
         with st.container(
-            border=True, horizontal=True, vertical_alignment="center", key=f"beside_{kind}_{ref}"
+            horizontal=True, vertical_alignment="center", key=f"beside_resource_{kind}_{ref}"
         ):
             with st.container(gap=None):
                 st.markdown(f"**{plain(ref)}**")

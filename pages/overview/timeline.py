@@ -23,7 +23,7 @@ from app.console.table import (
 )
 from app.console.widgets import descriptions
 from app.console.widgets.format import clock, format_time_range
-from app.console.widgets.layout import empty_state, header, section, unreachable
+from app.console.widgets.layout import answer_line, empty_state, header, section, unreachable
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, STARTED, RunFilter, run_links
 from app.console.widgets.time_range import (
     RECENT_PRESETS,
@@ -32,6 +32,7 @@ from app.console.widgets.time_range import (
     show_range,
     time_range_control,
 )
+from engine.core.english import counted
 from engine.model.jobs.tags import split_tag
 from engine.model.parameter import quote_literal, tag_condition
 from pages.overview.gantt import frame_of, gantt, with_missed
@@ -112,12 +113,15 @@ def _board(console: Console, period: TimeRange, filters: dict[str, Any]) -> None
     since = period.end - period.length
     ahead = min(period.length / LOOKAHEAD_DIVISOR, SPAN_MAX - period.length)
     until = period.end + ahead if period.is_live else period.end
+    show_answer = answer_line("timeline")
     _navigation(since, until, follow=period.is_live)
     try:
         board = console.client.timeline(since=since.isoformat(), until=until.isoformat(), **filters)
     except Unreachable as error:
         unreachable(error)
         return
+    is_partial = board["lanes_total"] > len(board["lanes"])
+    show_answer(_summary(board), "Only the lanes below are counted." if is_partial else "")
     if not board["lanes"]:
         empty_state(
             "Nothing in this time range",
@@ -142,6 +146,17 @@ def _board(console: Console, period: TimeRange, filters: dict[str, Any]) -> None
         _links(console, period, board, filters)
     _handle_event(console, board, event)
     _table(console, board)
+
+
+def _summary(board: types.Timeline) -> str:
+    """Return how many of the runs in the timeline failed."""
+    runs = sum(lane["runs"] for lane in board["lanes"])
+    failed = sum(lane["failed"] for lane in board["lanes"])
+    if not runs:
+        return "Nothing ran in this period."
+    if not failed:
+        return f"No failure in {counted(runs, 'run')}."
+    return f"{failed:,} of {counted(runs, 'run')} failed."
 
 
 def _links(

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.page import Tab
 from app.console.session import Console
-from app.console.table import Column, by_column, static_table
+from app.console.table import Column, by_column, static_table, value_table
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, header, section
@@ -128,11 +128,9 @@ def _plugin_details(console: Console, plugin: types.PluginState) -> None:
         st.caption(f"Peak memory use since the nodes started: {plugin['memory'] / 2**20:.1f} MiB.")
     else:
         st.caption("The plugin has not been called since the nodes started.")
-    metrics = plugin["counts"] | plugin["gauges"]
-    for column, (name, value) in zip(
-        st.columns(max(4, len(metrics))), metrics.items(), strict=False
-    ):
-        column.metric(plain(name.replace("_", " ")), f"{value:,g}")
+    if metrics := plugin["counts"] | plugin["gauges"]:
+        values_by_name = {name.replace("_", " "): f"{value:,g}" for name, value in metrics.items()}
+        value_table(values_by_name, key="plugin_metrics", noun="metric")
 
 
 def _switch(console: Console, plugin: types.PluginState) -> None:

@@ -9,6 +9,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page, Tab
+from app.console.panel import panel, parts
 from app.console.saving import save_resource
 from app.console.session import Console, show_failure
 from app.console.table import (
@@ -80,41 +81,48 @@ def render(console: Console) -> None:
     by_id = {policy["id"]: policy for policy in policies}
     with header("Policies", "rules that jobs, runs and other resources must follow"):
         pass
-    if not policies:
+    if policies:
+        panel(parts.answer(*_summary(policies)), key="policy_summary")
+        _table(policies)
+    else:
         empty_state(
             "No policy yet",
             "Without policies, everything is allowed. Choose a built-in policy below or "
             "write your own, and preview its effect before you save it.",
             key="policies",
         )
-    left, right = st.columns(2)
+    left, right = st.columns([3, 2], gap="large")
     with left:
         _editor(console, by_id, library)
     with right:
-        if policies:
-            _table(policies)
         _exceptions(console, list(by_id))
 
 
-def _policy_count(policies: list[types.Policy]) -> str:
-    return counted(len(policies), "policy", "policies")
+def _summary(policies: list[types.Policy]) -> tuple[str, str]:
+    """Return how many policies are enabled, and how many of those reject a violation."""
+    actions = [policy["action"] for policy in policies if policy["enabled"]]
+    if not actions:
+        return "No policy is enabled.", "Everything is allowed."
+    verb = "is" if len(actions) == 1 else "are"
+    sentence = f"{counted(len(actions), 'policy', 'policies')} {verb} enabled."
+    denying = actions.count("deny")
+    return sentence, f"{denying:,} can deny a request." if denying else "None denies a request."
 
 
 def _table(policies: list[types.Policy]) -> None:
-    with section("Policies", _policy_count(policies), key="policies"):
-        values: dict[str, Sequence[Cell]] = {
-            "policy": [policy["name"] or policy["id"] for policy in policies],
-            "applies to": [policy["type"] for policy in policies],
-            "action": [
-                badge(policy["action"], _ACTIONS.get(policy["action"], "gray"))
-                if policy["enabled"]
-                else badge("off")
-                for policy in policies
-            ],
-            "rules": [len(policy["rules"]) for policy in policies],
-            "changed by": [policy["updated_by"] for policy in policies],
-        }
-        static_table(values, key="policies_table", noun="policy")
+    values: dict[str, Sequence[Cell]] = {
+        "policy": [policy["name"] or policy["id"] for policy in policies],
+        "applies to": [policy["type"] for policy in policies],
+        "action": [
+            badge(policy["action"], _ACTIONS.get(policy["action"], "gray"))
+            if policy["enabled"]
+            else badge("off")
+            for policy in policies
+        ],
+        "rules": [len(policy["rules"]) for policy in policies],
+        "changed by": [policy["updated_by"] for policy in policies],
+    }
+    static_table(values, key="policies_table", noun="policy", wrapped=["policy"])
 
 
 def _editor(

@@ -10,11 +10,12 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.page import Page
+from app.console.panel import panel, parts
 from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.table import Cell, Column, Link, static_table, table, text, when
 from app.console.widgets.button_keys import resource_key, subject_key
-from app.console.widgets.format import plain
+from app.console.widgets.format import plain, status_badge
 from app.console.widgets.layout import confirm_button, empty_state, header, section
 from engine.core.english import counted
 
@@ -47,34 +48,49 @@ def render(console: Console) -> None:
         pass
     namespaces = console.client.namespaces.usage()["namespaces"]
     listed = [usage for usage in namespaces if console.namespace in ("", usage["name"])]
-    left, right = st.columns([7, 3])
+    if listed:
+        panel(parts.answer(*_summary(listed)), key="quota_summary")
+        _table(listed)
+    else:
+        empty_state(
+            "No namespace yet",
+            "A namespace is created with its first job. You can also define one here "
+            "to give it quotas.",
+            key="namespaces",
+        )
+    left, right = st.columns(2, gap="large")
     with left:
-        if listed:
-            _table(listed)
-        else:
-            empty_state(
-                "No namespace yet",
-                "A namespace is created with its first job. You can also define one here "
-                "to give it quotas.",
-                key="namespaces",
-            )
         semaphores = console.client.semaphores.usage()["semaphores"]
         _semaphores(
             console,
             [usage for usage in semaphores if console.namespace in ("", usage["namespace"])],
         )
-    with right:
-        if console.may("namespace:update"):
-            _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
         if console.may("semaphore:create"):
             _semaphore_form(console)
+    if console.may("namespace:update"):
+        with right:
+            _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
+
+
+def _summary(namespaces: list[types.NamespaceUse]) -> tuple[str, str]:
+    """Return which namespace is closest to a quota, and how many runs are waiting."""
+    waiting = sum(namespace["waiting"] for namespace in namespaces)
+    aside = f"{counted(waiting, 'run')} waiting." if waiting else "No run is waiting."
+    limited = [namespace for namespace in namespaces if namespace["quotas"]]
+    if not limited:
+        return "No namespace has a quota.", aside
+    fullest = max(limited, key=_highest_share)
+    return f"{fullest['name']} is closest to a quota, at {_highest_share(fullest):.0%}.", aside
 
 
 def _table(namespaces: list[types.NamespaceUse]) -> None:
     with section("Usage", counted(len(namespaces), "namespace"), key="namespaces_used"):
         values: dict[str, Sequence[Cell]] = {
             "name": [namespace["name"] for namespace in namespaces],
-            "highest quota usage": [_highest_quota_use(namespace) for namespace in namespaces],
+            "highest quota usage": [
+                f"{_highest_share(namespace):.0%}" if namespace["quotas"] else ""
+                for namespace in namespaces
+            ],
             **{
                 title[0].lower() + title[1:]: [_used(namespace, quota) for namespace in namespaces]
                 for quota, (_, title) in QUOTAS.items()
@@ -95,13 +111,13 @@ def _table(namespaces: list[types.NamespaceUse]) -> None:
         )
 
 
-def _highest_quota_use(namespace: types.NamespaceUse) -> str:
-    """Return the used percentage of the namespace's quota that is closest to its limit."""
+def _highest_share(namespace: types.NamespaceUse) -> float:
+    """Return the used share of the namespace's quota that is closest to its limit."""
     shares = [
         (namespace[QUOTAS[name][0]] or 0) / most if most else 1.0
         for name, most in namespace["quotas"].items()
     ]
-    return f"{min(1.0, max(shares)):.0%}" if shares else ""
+    return min(1.0, max(shares))
 
 
 def _used(namespace: types.NamespaceUse, quota: str) -> str:
@@ -207,12 +223,11 @@ def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
                 horizontal=True, vertical_alignment="center", key=f"semaphore_{name}"
             ):
                 color = "orange" if semaphore["taken"] >= semaphore["permits"] else "green"
-                taken = f":{color}-badge[{semaphore['taken']:,} of {semaphore['permits']:,} taken]"
-                waiting = (
-                    f" :gray-badge[{semaphore['waiting']:,} waiting]"
-                    if semaphore["waiting"]
-                    else ""
+                taken = status_badge(
+                    f"{semaphore['taken']:,} of {semaphore['permits']:,} taken", color
                 )
+                queue = status_badge(f"{semaphore['waiting']:,} waiting")
+                waiting = f" {queue}" if semaphore["waiting"] else ""
                 about = f" &nbsp; :gray[{plain(semaphore['description'])}]"
                 st.markdown(f"**{plain(name)}** {taken}{waiting}{about}", width="stretch")
                 if not semaphore["taken"] and not semaphore["waiting"]:
@@ -245,7 +260,7 @@ def _semaphore_form(console: Console) -> None:
         (semaphore["namespace"], semaphore["name"]): semaphore["version"]
         for semaphore in console.client.semaphores.list()
     }
-    with section("Create or edit a semaphore", key="semaphore_form"):
+    with st.expander("Create or edit a semaphore"):
         with st.form("semaphore", border=False):
             row = st.columns(3)
             name = row[0].text_input("Name", placeholder="db-load")

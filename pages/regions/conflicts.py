@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.table import Column, by_column, static_table, when
 from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import empty_state, header, section
+from app.console.widgets.layout import empty_state, header, more_menu, section
 from app.console.widgets.states import select_status
 from engine.core.english import counted
 from engine.model.expressions.expression import as_text
@@ -35,8 +35,7 @@ SHOWN: Final = 200
 def render(console: Console) -> None:
     response = console.client.regions.conflicts(limit=SHOWN)
     with header("Regions", f"concurrent edits in different regions · {console.times}"):
-        if st.button("Refresh", icon=":material/refresh:"):
-            st.rerun()
+        more_menu({"Refresh": st.rerun}, key="conflicts")
     _sync_errors(response["faults"])
     conflicts = response["conflicts"]
     if not conflicts:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
@@ -25,8 +26,9 @@ from app.console.table import (
     text,
 )
 from app.console.widgets.format import clock, plain, status_badge
-from app.console.widgets.layout import empty_state, header, section, unreachable
+from app.console.widgets.layout import empty_state, header, more_menu, section, unreachable
 from app.console.widgets.resource_form import new_resource_button
+from app.console.widgets.states import show_health
 from engine.core.english import counted
 from pages.regions.world import world
 
@@ -64,10 +66,11 @@ chronosctl cluster placement set all --mode partition --runs preferred
 
 def render(console: Console) -> None:
     with header("Regions", f"clusters that run the same jobs · {console.times}"):
-        if console.may("admin:cluster"):
-            console.link("Show placements", "resources", kind="Placements")
         new_resource_button(console, "placement", "New placement")
         new_resource_button(console, "region", "New region", is_primary=True)
+        if console.may("admin:cluster"):
+            placements = partial(console.go, "resources", kind="Placements")
+            more_menu({"Show placements": placements}, key="regions")
     _live(console)
 
 
@@ -86,6 +89,7 @@ def _live(console: Console) -> None:
     if not regions:
         _how_to_join()
         return
+    show_health("region", [(state, STATES[state]) for state in map(_state, regions)], key="regions")
     _notices(console, response)
     if drawing := world([{**region, "state": _state(region)} for region in regions]):
         panel(drawing, key="regions_map")

@@ -137,7 +137,7 @@ def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> Non
         suspension_notice(stored or {})
         if stored and stored.get("unwatched"):
             unwatched_folder_warning(stored)
-    form, text = st.columns([3, 2])
+    form, text = st.columns([3, 2], gap="large")
     with form, section("Fields", key="resource_form"):
         if not stored:
             _identity_fields(writing, kind)

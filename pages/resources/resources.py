@@ -64,7 +64,16 @@ def _list(
 ) -> None:
     with header("All resources", "every kind of configuration except jobs, as a form and as YAML"):
         actions = st.container(width="content")
-    kind = _select_kind(console, kinds.values())
+    with st.container(horizontal=True, vertical_alignment="center", key="filters_resources"):
+        kind = _select_kind(console, kinds.values())
+        query = st.text_input(
+            "Filter",
+            key="resources_filter",
+            bind="query-params",
+            placeholder="Filter by name or content",
+            label_visibility="collapsed",
+            width=260,
+        )
     name = kind["name"]
     if may_write(console, kind, "create") and actions.button(
         "New", type="primary", icon=":material/add:"
@@ -73,7 +82,7 @@ def _list(
     with st.container(horizontal=True, vertical_alignment="center"):
         st.caption(plain(describe_kind(kind)), width="stretch")
         _link_to_dedicated_page(console, name)
-    _table(console, kind)
+    _table(console, kind, query)
     if unknown:
         summary = ", ".join(
             f"{plain(unknown_kind['name'])} ({unknown_kind['total']})" for unknown_kind in unknown
@@ -112,25 +121,19 @@ def _select_kind(console: Console, kinds: Iterable[types.ResourceKind]) -> types
         format_func=label,
         key="resource_kind",
         on_change=lambda: st.query_params.update(kind=st.session_state["resource_kind"]),
-        width=360,
+        label_visibility="collapsed",
+        width=320,
     )
     return by_title[title]
 
 
-def _table(console: Console, kind: types.ResourceKind) -> None:
+def _table(console: Console, kind: types.ResourceKind, query: str) -> None:
     resources = console.client.request("GET", path_of(kind))[kind["plural"]]
     resources = [item for item in resources if in_chosen_namespace(console, ref_of(item))]
     if not resources:
         hint = "Create one here, or with `chronosctl apply -f FILE`."
         empty_state(f"No {plain(noun_of(kind))} yet", hint, key="resources")
         return
-    query = st.text_input(
-        "Filter",
-        key="resources_filter",
-        bind="query-params",
-        placeholder="Filter by name or content",
-        label_visibility="collapsed",
-    )
     rows = [
         row
         for row in resources

@@ -118,7 +118,7 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
 
     if status["again"]:
         st.caption("A resend is in progress.")
-    with st.container(horizontal=True, vertical_alignment="bottom", key="resend"):
+    with st.container(horizontal=True, vertical_alignment="bottom", width=640, key="resend"):
         if status["undelivered"] and st.button(
             "Resend undelivered events",
             icon=":material/replay:",

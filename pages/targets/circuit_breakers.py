@@ -11,6 +11,7 @@ import streamlit as st
 
 from analytics.charts.units import milliseconds
 from app.console.page import Page
+from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.table import Column, Link, badge, table, text
 from app.console.widgets.button_keys import subject_key
@@ -51,11 +52,12 @@ def render(console: Console) -> None:
             key="targets",
         )
         return
+    panel(parts.answer(_summary(targets)), key="target_summary")
     for target in targets:
         if target["reason"] or target["by"]:
             _notice(console, target)
     _table(console, targets)
-    left, right = st.columns([3, 2])
+    left, right = st.columns([3, 2], gap="large")
     with left:
         names = [target["target"] for target in targets]
         chosen = st.selectbox("Endpoint", names, key="target", bind="query-params")
@@ -64,6 +66,13 @@ def render(console: Console) -> None:
     if console.may("target:update"):
         with right:
             _switch(console, chosen)
+
+
+def _summary(targets: list[types.TargetUse]) -> str:
+    blocked = sum(target["state"] != "closed" for target in targets)
+    if not blocked:
+        return "No endpoint is blocked."
+    return f"Calls to {blocked:,} of {counted(len(targets), 'endpoint')} are held back."
 
 
 def _notice(console: Console, target: types.TargetUse) -> None:

@@ -41,7 +41,7 @@ def show_changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
     order = list(KINDS)
     for change in sorted(plan["changes"], key=lambda change: order.index(change["kind"])):
         field, kind = change["field"], change["kind"]
-        with st.container(border=True, gap="xsmall", key=f"change_{field}"):
+        with st.container(gap="xsmall", key=f"change_{field}"):
             st.markdown(f"`{field}` &nbsp;{KINDS[kind]}")
             sides = list(HEADS) if kind == "conflict" else ["mine", "theirs"]
             for column, side in zip(st.columns(len(sides)), sides, strict=True):

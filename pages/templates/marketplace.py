@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import streamlit as st
@@ -88,6 +89,15 @@ def _templates(console: Console, category: str, tag: str) -> list[Content]:
     ]
 
 
+def _first_sentence(text: str) -> str:
+    """Return the part of a description that fits on a card.
+
+    >>> _first_sentence("Dumps a database. Old dumps are deleted.")
+    'Dumps a database.'
+    """
+    return re.split(r"(?<=\.) (?=[A-Z])", text, maxsplit=1)[0]
+
+
 def _card(template: types.TemplateCard) -> Element:
     category, namespace, tags = template["category"], template["namespace"], template["tags"]
     params = {"ref": f"{category}/{template['name']}"} | (
@@ -95,7 +105,7 @@ def _card(template: types.TemplateCard) -> Element:
     )
     card = parts.card(
         parts.link(Link("template", params), template["title"], look="whole"),
-        template["description"],
+        _first_sentence(template["description"]),
         template_icon(template),
         parts.toned(f"{namespace} · {template['version']}" if namespace else ""),
     )

@@ -7,7 +7,7 @@ from typing import Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.layout import empty_state, header
+from app.console.widgets.layout import empty_state, header, more_menu
 from engine.core.english import counted
 from pages.triggers.event_table import event_table
 
@@ -17,8 +17,7 @@ SHOWN: Final = 200
 def event_log(console: Console) -> None:
     parent = "Triggers", lambda: console.go("triggers")
     with header("Event log", console.times, parent=parent):
-        if st.button("Refresh", icon=":material/refresh:"):
-            st.rerun()
+        more_menu({"Refresh": st.rerun}, key="event_log")
     log = console.client.triggers.list_event_log(namespace=console.namespace or None, limit=SHOWN)
     if not log["events"]:
         text = "When a trigger receives an event, it is listed here with the run that it started."

@@ -45,7 +45,11 @@ def webhook_instructions(console: Console, trigger: types.Trigger) -> None:
     sender, key = trigger["webhook"], _session_key(console, trigger)
     path = f"/hooks/{ref_of(trigger)}"
     event_type = example_type(trigger["event_types"])
-    with section("Webhook URL", plain(SENDER_TITLES.get(sender, sender)), key="trigger_webhook"):
+    left, right = st.columns(2, gap="large")
+    with (
+        left,
+        section("Webhook URL", plain(SENDER_TITLES.get(sender, sender)), key="trigger_webhook"),
+    ):
         st.code(console.client.url + path, language=None, wrap_lines=True)
         if is_this_machine(console.client.url):
             st.caption("From another machine, use an address at which it can reach this node.")
@@ -64,7 +68,8 @@ def webhook_instructions(console: Console, trigger: types.Trigger) -> None:
             )
         body = st.text_input("Test payload", example_body(sender, event_type), key=f"body_{key}")
         request = WebhookRequest(sender, secret.strip(), event_type, body)
-        st.code(request.curl(console.client.url + path), language=None)
+        with right, section("Example request", key="trigger_example"):
+            st.code(request.curl(console.client.url + path), language=None, wrap_lines=True)
         with st.container(horizontal=True, vertical_alignment="center"):
             is_pressed = st.button(
                 "Send test",

@@ -66,7 +66,7 @@ def work_banner(console: Console, run: Mapping[str, Any], work: types.Work | Non
             "succeeded": f":green[:material/check_circle: **{verb}**] by a later run at {ended}",
             "open": ":blue[:material/autorenew: **Being repaired**] by a later run",
         }.get(work["outcome"], f"**Not repaired.** A later run ended as {work['outcome']}")
-        with st.container(border=True, horizontal=True, vertical_alignment="center"):
+        with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(" · ".join(filter(None, (text, plain(work["reason"])))), width="content")
             console.link("Open that run", "execution", id=other)
 

@@ -33,7 +33,7 @@ SLOW_PACE_S: Final = 30.0
 
 
 def render(console: Console) -> None:
-    with header("Work", "What is done and what is outstanding · dates in each job's time zone"):
+    with header("Work", "dates in each job's time zone"):
         view = st.segmented_control(
             "View",
             VIEWS,

@@ -113,7 +113,7 @@ def edit_step_link(
 
 def _resume_bar(console: Console, writing: Draft, stored: types.Workflow, run: str) -> None:
     """Show a link back to a failed run, and a button that saves the workflow and resumes it."""
-    with st.container(border=True, horizontal=True, vertical_alignment="center"):
+    with st.container(horizontal=True, vertical_alignment="center"):
         st.markdown("Resuming the failed run uses the version that you save.", width="stretch")
         console.link("Back to the run", "execution", id=run)
         may_resume = console.may("execution:replay", stored["namespace"])

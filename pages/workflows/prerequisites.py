@@ -35,7 +35,7 @@ def show_missing_prerequisites(
             details = st.expander(title, icon=":material/warning:", type="compact")
             details.markdown(missing.problem)
         else:
-            details = st.container(border=True, gap="xsmall")
+            details = st.container(gap="xsmall")
             details.warning(f"**{title}** {missing.problem}", icon=":material/warning:")
         with details:
             st.markdown(missing.instruction)

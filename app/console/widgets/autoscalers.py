@@ -55,5 +55,12 @@ def select_autoscaler(console: Console, autoscalers: list[types.ScalerStatus]) -
         ),
     ]
     return select_status(
-        console, "scaler", autoscalers, columns, COLORS, labels=LABELS, noun="autoscaler"
+        console,
+        "scaler",
+        autoscalers,
+        columns,
+        COLORS,
+        labels=LABELS,
+        noun="autoscaler",
+        with_health=False,
     )["scaler"]

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 import streamlit as st
+from streamlit.delta_generator import DeltaGenerator
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, with_manual_link
@@ -79,15 +80,21 @@ def more_menu(actions: Mapping[str, Callable[[], object]], *, key: str) -> None:
         actions[chosen]()
 
 
+def view_tabs(views: Sequence[str], *, key: str) -> tuple[str, DeltaGenerator]:
+    """Show a page's tabs, and return the name and container of the one that the URL selects."""
+    tabs = zip(views, st.tabs(views, key=key, bind="query-params"), strict=True)
+    return next((view, tab) for view, tab in tabs if tab.open)
+
+
 def list_and_details(widths: Sequence[int] = (3, 2)) -> tuple[Any, Any]:
     """Return the columns for a table and for its chosen row, which comes first on a phone."""
-    rows, details = st.container(key="list_and_details").columns(widths)
+    rows, details = st.container(key="list_and_details").columns(widths, gap="large")
     return rows, details.container(key="details")
 
 
 def empty_state(title: str, text: str, *, key: str) -> None:
     """Show a placeholder for a section that has no content yet."""
-    with st.container(border=True, key=f"empty_{key}", horizontal_alignment="center"):
+    with st.container(key=f"empty_{key}", gap="xsmall"):
         st.markdown(f"**{title}**", text_alignment="center")
         st.caption(text, text_alignment="center")
 
@@ -162,32 +169,27 @@ def confirm_button(
 
 def unreachable(error: Unreachable) -> None:
     """Show a notice that the node is unreachable, and retry automatically."""
-    with st.container(border=True, key="unreachable"):
-        st.markdown(":material/cloud_off: **The node is not responding**")
-        text = f"{error.url}: {error.reason}. Trying again every few seconds."
-        st.caption(with_manual_link(text, error))
+    text = f"{error.url}: {error.reason}. Trying again every few seconds."
+    empty_state("The node is not responding", with_manual_link(text, error), key="unreachable")
     _retry()
 
 
 def show_invalid_key(error: ApiError) -> None:
     """Show a notice that the node rejected the console's API key, and how to fix it."""
-    with st.container(border=True, key="no_key"):
-        st.markdown(f":material/lock: **{plain(error.message)}**")
-        text = (
-            "The console authenticates with the key in the environment variable "
-            "CHRONOS_API_KEY. Set it to one of the keys under `auth` in the node's "
-            "configuration, and restart the console."
-        )
-        st.caption(with_manual_link(text, error))
+    text = (
+        "The console authenticates with the key in the environment variable "
+        "CHRONOS_API_KEY. Set it to one of the keys under `auth` in the node's "
+        "configuration, and restart the console."
+    )
+    empty_state(plain(error.message), with_manual_link(text, error), key="no_key")
 
 
 def not_permitted(message: str, remedy: str) -> None:
     """Show which permission the user is missing for this page, and who can grant it."""
     from app.manual_links import error_topic
 
-    with st.container(border=True, key="not_permitted"):
-        st.markdown(f":material/lock: **{plain(message)}**")
-        st.caption(f"{plain(remedy)}.\n\n{manual_link(error_topic('FORBIDDEN'))}")
+    text = f"{plain(remedy)}.\n\n{manual_link(error_topic('FORBIDDEN'))}"
+    empty_state(plain(message), text, key="not_permitted")
 
 
 @st.fragment(run_every="3s")

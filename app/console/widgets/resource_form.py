@@ -21,7 +21,7 @@ from app.console.saving import save_form
 from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import confirm_button
+from app.console.widgets.layout import confirm_button, more_menu
 from app.console.widgets.references import reference_choices
 from app.console.widgets.schema_form import Choices, more_options, schema_form
 from engine.model.kinds import KINDS
@@ -285,9 +285,8 @@ def is_form_open() -> bool:
 
 def status_actions(console: Console, kind: str, noun: str, body: FormBody = generated_form) -> None:
     """Show the buttons in the header of a page that lists the status of a kind's resources."""
-    if st.button("Refresh", icon=":material/refresh:"):
-        st.rerun()
     new_resource_button(console, kind, f"New {noun}", body, is_primary=True)
+    more_menu({"Refresh": st.rerun}, key=kind)
 
 
 def edit_link(console: Console, kind: str, ref: str) -> None:

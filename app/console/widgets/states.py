@@ -2,14 +2,30 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from operator import itemgetter
 from typing import Any, TypeVar
 
+from app.console.panel import panel, parts
 from app.console.session import Console
 from app.console.table import Column, Link, badge, chosen_id, table, text
+from engine.core.english import counted
 
 S = TypeVar("S", bound=Mapping[str, Any])
+
+
+def show_health(noun: str, states: Sequence[tuple[str, str]], *, key: str) -> None:
+    """Show how many resources need attention, given the label and colour of each one's state."""
+    troubled = sum(color in ("red", "orange") for _, color in states)
+    if not troubled:
+        sentence = f"No {noun} needs attention."
+    else:
+        verb = "needs" if troubled == 1 else "need"
+        sentence = f"{troubled:,} of {counted(len(states), noun)} {verb} attention."
+    counts = Counter(label for label, _ in states).most_common()
+    aside = ", ".join(f"{count:,} {label}" for label, count in counts)
+    panel(parts.answer(sentence, f"{aside}."), key=f"{key}_health")
 
 
 def select_status(
@@ -21,6 +37,7 @@ def select_status(
     *,
     labels: Mapping[str, str] | None = None,
     noun: str = "",
+    with_health: bool = True,
 ) -> S:
     """Show each resource's name, state, `columns` and error, and return the chosen resource.
 
@@ -32,19 +49,20 @@ def select_status(
         colors: the colour for each state.
         labels: the text to show for states whose names in the API are not self-explanatory.
         noun: what a row is, if that is not `kind`.
+        with_health: whether a sentence above the table sums up the states.
     """
+
+    def state(row: S) -> tuple[str, str]:
+        return (labels or {}).get(row["state"], row["state"]), colors.get(row["state"], "gray")
+
+    if with_health:
+        show_health(noun or kind, [*map(state, statuses)], key=kind)
     key, name = f"{kind}_table", itemgetter(kind if kind in statuses[0] else "name")
     chosen = chosen_id(key, kind, name(statuses[0]), console.namespace)
     status = next((row for row in statuses if name(row) == chosen), statuses[0])
     shown: list[Column[S]] = [
         Column("Name", lambda row: text(name(row), Link("", {kind: name(row)})), order=name),
-        Column(
-            "State",
-            lambda row: badge(
-                (labels or {}).get(row["state"], row["state"]), colors.get(row["state"], "gray")
-            ),
-            order=itemgetter("state"),
-        ),
+        Column("State", lambda row: badge(*state(row)), order=itemgetter("state")),
         *columns,
     ]
     if any(row.get("fault") for row in statuses):

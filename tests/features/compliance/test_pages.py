@@ -12,8 +12,8 @@ from tests.kit.page_node import press, texts
 def test_a_failed_control_shows_its_remediation_and_can_be_attested(pages: Pages) -> None:
     at = pages.open("compliance.compliance")
     at.button_group(key="framework").set_value("pci_dss").run()
-    assert "close: failed" in texts(at)
-    assert "**Remediation:** " in texts(at)
+    assert "· failed" in texts(at)
+    assert "Remediation: " in texts(at)
     at.text_area[0].set_value("10,000 rows were there")
     assert "unknown, needs manual evidence" in texts(press(at, "Record evidence"))
     (attestation,) = pages.client.attestations.list()

@@ -53,7 +53,7 @@ def test_history_file_is_dry_run_and_then_imported_only_once(
 
     wait_for(arrived, what="both good rows are there")
     page.get_by_role("button", name="Import", exact=True).click()
-    already = page.get_by_test_id("stMetric").filter(has_text="Already imported")
+    already = page.locator(".tile").filter(has_text="Already imported")
     expect(already).to_contain_text("2")
     wait_for(arrived, what="and still only once")
 

@@ -12,6 +12,7 @@ from app.client.errors import Unreachable
 from pages.imports.history import FIELDS
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import Pages
+from tests.kit.panels import panel_texts
 from tests.kit.tables import table_of
 
 PAGE = "imports.import_wizard"
@@ -34,7 +35,7 @@ def runs_of(pages: Pages, job: str) -> list[Any]:
 
 
 def counts(at: AppTest) -> list[str]:
-    return [metric.value for metric in at.metric]
+    return panel_texts(at, "figure")
 
 
 def upload(at: AppTest, text: str | bytes = CSV, name: str = "old.csv") -> AppTest:
@@ -140,7 +141,7 @@ def test_a_refusal_is_shown(page: AppTest) -> None:
     at.text_input[0].set_value("not a label!")
     press(at, "Import")
     assert "label" in at.error[0].value
-    assert not at.metric
+    assert not counts(at)
 
 
 def test_a_connection_error_is_shown(
@@ -152,7 +153,7 @@ def test_a_connection_error_is_shown(
     monkeypatch.setattr("pages.imports.history.import_lines", send)
     at = press(upload(page), "Import")
     assert "import the file again" in page_text(at)
-    assert not at.metric
+    assert not counts(at)
 
 
 def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None:

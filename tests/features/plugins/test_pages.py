@@ -52,7 +52,7 @@ def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
     costs = table_of(at, "plugin_calls")
     assert (costs["When"], costs["99th percentile"]) == (["a request is sent"], ["2,400 µs"])
     assert costs["Calls"] == [str(CONSECUTIVE_ERRORS_MAX)]
-    assert at.metric[0].value == "11,995"
+    assert table_of(at, "plugin_metrics")["Value"] == ["11,995"]
     assert "not called until" in at.warning[0].value
     assert r"it was \*stopped\*" in texts(at), "a module's output is not rendered as Markdown"
     assert "pulsar" in str(table_of(at, "extensions").data["rows"])
