@@ -75,8 +75,8 @@ def main() -> None:
     show_presence(chosen.url_path, st.query_params)
     show_chosen_namespace(console)
     menu.show_tabs()
-    warm_up_node(console)
     chosen.run()
+    warm_up_node(console)
 
 
 def user_menu(console: Console, manual: Any) -> None:

@@ -28,6 +28,7 @@ from app.console.compressed_files import (  # noqa: E402  # as above
     CompressedFiles,
     compress_first_files,
 )
+from app.console.early_start import EarlyStart  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode, print_notice  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.console.rerun_queue import install_rerun_queue  # noqa: E402  # as above
@@ -54,14 +55,14 @@ def on_stop_signal(callback: Callable[[], object]) -> None:
 
 def prepare_first_visit() -> None:
     """Import the pages and compress the scripts, which would delay the first visit by seconds."""
-    compress_first_files()
     try:
+        compress_first_files()
         # Importing a page registers its components, which needs Streamlit's runtime.
-        from app.console.warm_up import console_pages
+        from app.console.warm_up import warm_up_console
 
-        console_pages()
+        warm_up_console()
     except Exception:  # the node must start anyway, and the first visit shows the error
-        logging.getLogger(__name__).exception("the console's pages could not be imported")
+        logging.getLogger(__name__).exception("the console's pages could not be prepared")
 
 
 @asynccontextmanager
@@ -96,6 +97,7 @@ app = st.App(
     lifespan=lifespan,
     middleware=[
         Middleware(RequestGuard, policy=ConsolePolicy(), render=logged_response),
+        Middleware(EarlyStart),
         Middleware(CompressedFiles),
     ],
     routes=[

@@ -2,26 +2,27 @@
 
 from __future__ import annotations
 
+import importlib
+import inspect
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from datetime import timedelta
 from functools import cache, partial
 from typing import Final
 
+import plotly.graph_objects as go
 import streamlit as st
 
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.client.timeouts import REPORT_TIMEOUT_S
+from app.console.early_start import start_analysis_process
 from app.console.navigation import ConsolePage, find_pages
 from app.console.session import WHO, Console
-from app.console.widgets.format import display_now
+from app.console.widgets.time_range import TimeRange
 
-DELAY_S: Final = 1.0
-"""The first page has the node to itself for this long."""
 ANALYZED_JOBS_MAX: Final = 500
-"""With more jobs, the plan and the recommendations cost too much to compute unrequested."""
+"""With more jobs, the analyses cost too much to compute unrequested."""
 _WARMED: Final = "_has_warmed_node"
 _warming: Final = threading.Lock()
 
@@ -32,21 +33,28 @@ def console_pages() -> Sequence[ConsolePage]:
     return find_pages()
 
 
+def warm_up_console() -> None:
+    """Import the pages, and have the libraries do what they would leave to the first visit."""
+    console_pages()
+    importlib.import_module("streamlit.emojis")  # compiles a very long pattern
+    inspect.stack()  # finds the file of every module, as Streamlit does for its first element
+    go.Figure({"data": [{"type": "bar"}], "layout": {"template": {}}}).to_json()
+
+
 def warm_up_node(console: Console) -> None:
-    """Once in a session, have the node start its SQL processes and analyses in the background."""
+    """Once in a session, have the node prepare the slow responses of the menu's pages."""
     may_read = WHO in st.session_state and console.may("execution:read")
     if _WARMED in st.session_state or not may_read:
         return
     st.session_state[_WARMED] = True
     if _warming.acquire(blocking=False):
-        timer = threading.Timer(DELAY_S, _warm_up, (console.client, console.namespace))
-        timer.daemon = True
-        timer.start()
+        arguments = console.client, console.namespace, console.zone
+        threading.Thread(target=_warm_up, args=arguments, daemon=True).start()
 
 
-def _warm_up(client: ApiClient, namespace: str) -> None:
+def _warm_up(client: ApiClient, namespace: str, zone: str) -> None:
     try:
-        send_first_requests(client, namespace)
+        send_first_requests(client, namespace, zone)
     except RuntimeError:
         if not client.http.is_closed:  # the cache of clients may drop this one at any time
             raise
@@ -54,22 +62,27 @@ def _warm_up(client: ApiClient, namespace: str) -> None:
         _warming.release()
 
 
-def send_first_requests(client: ApiClient, namespace: str) -> None:
-    """Send what Explore, SQL and Schedules would, and discard the responses."""
-    chart = {"view": {}, "since": (display_now() - timedelta(hours=1)).isoformat()}
-    post = partial(client.send, "POST", timeout=REPORT_TIMEOUT_S)
+def send_first_requests(client: ApiClient, namespace: str, zone: str) -> None:
+    """Send what the menu's pages would, and discard the responses."""
+    empty_query = {"sql": "FROM executions LIMIT 0"}
     requests: list[Callable[[], object]] = [
-        partial(post, "/api/v1/explore/chart", document=chart),
-        partial(post, "/api/v1/sql", document={"sql": "FROM executions LIMIT 0"}),
-        partial(_analyze_schedules, client, namespace),
+        partial(start_analysis_process, client),
+        partial(client.send, "POST", "/api/v1/sql", document=empty_query, timeout=REPORT_TIMEOUT_S),
+        client.templates.list,
+        partial(_request_analyses, client, namespace, zone),
     ]
     for request in requests:
         with suppress(ApiError, Unreachable):  # the page that needs it reports the error
             request()
 
 
-def _analyze_schedules(client: ApiClient, namespace: str) -> None:
-    if 0 < client.jobs.list(limit=1).first()["total"] <= ANALYZED_JOBS_MAX:
-        client.list_recommendations(namespace=namespace or None)
-        plan = {"namespace": namespace, "allow_cached": True}
-        client.send("POST", "/api/v1/night/plan", document=plan, timeout=REPORT_TIMEOUT_S)
+def _request_analyses(client: ApiClient, namespace: str, zone: str) -> None:
+    """Request the recommendations, the plan and the weekly report, which the node then caches."""
+    if not 0 < client.jobs.list(limit=1).first()["total"] <= ANALYZED_JOBS_MAX:
+        return
+    client.list_recommendations(namespace=namespace or None)
+    plan = {"namespace": namespace, "allow_cached": True}
+    client.send("POST", "/api/v1/night/plan", document=plan, timeout=REPORT_TIMEOUT_S)
+    week = TimeRange.parse("7d", zone=zone).without_today()
+    report = {"from": week.since, "to": week.until, "zone": zone, "namespace": namespace or None}
+    client.send("GET", "/api/v1/reports/weekly", report, timeout=REPORT_TIMEOUT_S)

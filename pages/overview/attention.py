@@ -7,15 +7,18 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
 
+from app.console.background import in_background
 from app.console.panel.parts import Tone
 from app.console.session import Console
 from app.console.table import Link
 from app.console.widgets.format import display_now, localize_timestamps
+from app.console.widgets.time_range import TimeRange
 from engine.core.alarms import Alarm
 from engine.core.english import abridged_list, counted
 from engine.model.workflows.workflow import workflow_id
 from pages.anomalies.wording import anomaly_title, usual_sentence
-from pages.jobs.notices import NOTICES_MAX, notice_link
+from pages.explore.trend_tiles import read_anomaly_trends
+from pages.jobs.notices import NOTICES_MAX, notice_link, read_notices
 from pages.notifications.incident_actions import describe_change
 from pages.work.run_work import can_repair
 
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
 NAMES_MAX: Final = 3
 REPAIR_PERIOD: Final = "30d"
 WORK_MAX: Final = 1_000
+ANOMALIES_READ: Final = 12
 URGENT_AGE: Final = timedelta(days=7)
 """A harmful anomaly has a row for this long. After that, it is only on its own page."""
 
@@ -62,6 +66,7 @@ class Situation:
     incidents: Sequence[types.Incident]
     anomalies: Sequence[types.Finding]
     trends: Mapping[str, types.Trend]
+    outstanding: types.WorkList
 
     @property
     def jobs_with_incidents(self) -> set[str]:
@@ -84,11 +89,35 @@ class Situation:
         return {row["job_id"] for row in self.failures} | self.jobs_with_incidents
 
 
-def read_incidents(console: Console) -> list[types.Incident]:
-    """Return the unresolved incidents of the chosen namespace."""
-    return console.client.incidents.list(
-        state="open,acknowledged", namespace=console.namespace or None, limit=NOTICES_MAX
-    )["incidents"]
+def read_situation(console: Console, period: TimeRange) -> Situation:
+    """Read the node's reports. The two that take longest are read beside the others."""
+    client, namespace = console.client, console.namespace or None
+    overview = in_background(
+        client.overview,
+        window=period.window,
+        until=period.until,
+        timeline=False,
+        namespace=namespace,
+    )
+    outstanding = in_background(
+        client.work.list, namespace=namespace, since=REPAIR_PERIOD, outstanding=True, limit=WORK_MAX
+    )
+    anomalies = client.findings.list(
+        namespace=namespace, state="open", sort="harm", grouped=True, limit=ANOMALIES_READ
+    ).first()["findings"]
+    measured = [row["id"] for row in anomalies if row["signal"] in ("duration", "metric")]
+    incidents = client.incidents.list(
+        state="open,acknowledged", namespace=namespace, limit=NOTICES_MAX
+    )
+    return Situation(
+        status=client.cluster.status(),
+        notices=read_notices(console)["notices"],
+        incidents=incidents["incidents"],
+        anomalies=anomalies,
+        trends=read_anomaly_trends(console, measured),
+        overview=overview.result(),
+        outstanding=outstanding.result(),
+    )
 
 
 def find_problems(console: Console, situation: Situation) -> list[Problem]:
@@ -101,7 +130,7 @@ def find_problems(console: Console, situation: Situation) -> list[Problem]:
         *losses,
         *_urgent_anomalies(situation),
         *_approvals(situation.notices),
-        *_work_to_repair(console, situation),
+        *_work_to_repair(situation),
     ]
     return sorted(problems, key=lambda row: row.tone == "muted")
 
@@ -217,14 +246,12 @@ def _approvals(notices: Sequence[types.Notice]) -> Iterator[Problem]:
             )
 
 
-def _work_to_repair(console: Console, situation: Situation) -> Iterator[Problem]:
+def _work_to_repair(situation: Situation) -> Iterator[Problem]:
     """Yield one row for the outstanding fire times of all jobs that are no longer failing."""
     failing = situation.failing_jobs
     if situation.overview.get("failing_total", 0) > len(failing):
         return  # it is unknown which jobs have recovered
-    listed = console.client.work.list(
-        namespace=console.namespace, since=REPAIR_PERIOD, outstanding=True, limit=WORK_MAX
-    )
+    listed = situation.outstanding
     works = [work for work in listed["work"] if can_repair(work) and work["job_id"] not in failing]
     if not works:
         return

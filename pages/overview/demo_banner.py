@@ -45,14 +45,22 @@ def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, Link
     """Yield the label and link of each stop whose subject still exists."""
     pipeline = job_ids.get("pipeline")
     if job_id := pipeline or job_ids.get("failure"):
-        failed = console.client.jobs.list_executions(job_id, status=["failed"], limit=1).first()
-        for run in failed["executions"]:
-            yield "A failed run", Link("execution", {"id": run["id"]})
+        for run_id in _failed_run(console, job_id):
+            yield "A failed run", Link("execution", {"id": run_id})
     yield "A repair", Link("work", {"work_unfinished": "true"})
     if pipeline:
         yield "A result", Link("job", {"id": pipeline})
     yield "An anomaly", Link("anomalies", {"type": "metric"})
     yield "The night's plan", Link("schedules", {})
+
+
+def _failed_run(console: Console, job_id: str) -> list[str]:
+    """Return the ID of a failed run, if the job has one. A session looks for it only once."""
+    found: dict[str, list[str]] = st.session_state.setdefault("_demo_failures", {})
+    if not found.get(job_id):
+        failed = console.client.jobs.list_executions(job_id, status=["failed"], limit=1).first()
+        found[job_id] = [run["id"] for run in failed["executions"]]
+    return found[job_id]
 
 
 def confirm_removal(console: Console) -> None:

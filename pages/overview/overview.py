@@ -21,9 +21,8 @@ from app.console.widgets.live import live
 from app.console.widgets.run_filter import NOT_SKIPPED, RunFilter
 from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
-from pages.explore.trend_tiles import read_anomaly_trends, relative_change, trend_chart, trend_tile
-from pages.jobs.notices import read_notices
-from pages.overview.attention import Situation, find_problems, read_incidents
+from pages.explore.trend_tiles import relative_change, trend_chart, trend_tile
+from pages.overview.attention import Situation, find_problems, read_situation
 from pages.overview.demo_banner import demo_banner
 from pages.overview.inbox import show_inbox
 from pages.overview.recent_days import show_recent_days
@@ -40,7 +39,6 @@ PAGE = Page(
     keywords="incidents acknowledge snooze resolve attention",
 )
 PACE_S: Final = 10.0
-ANOMALIES_READ: Final = 12
 CHANGES_SHOWN: Final = 3
 FIGURES_SQL: Final = """count(*) FILTER (is_success) / nullif(sum(evaluated), 0) AS success_rate,
   count(*) FILTER (is_failure) AS failed,
@@ -79,29 +77,11 @@ def render(console: Console) -> None:
 
 def _content(console: Console, period: TimeRange) -> None:
     period = period.current()
-    situation = _read_situation(console, period)
+    situation = read_situation(console, period)
     problems = find_problems(console, situation)
     show_inbox(console, situation, problems)
     show_recent_days(console, problems, situation.overview.get("latest_result"))
     panel(_changes(situation), _figures(console, situation.overview, period), key="changes")
-
-
-def _read_situation(console: Console, period: TimeRange) -> Situation:
-    client, namespace = console.client, console.namespace or None
-    anomalies = client.findings.list(
-        namespace=namespace, state="open", sort="harm", grouped=True, limit=ANOMALIES_READ
-    ).first()["findings"]
-    measured = [row["id"] for row in anomalies if row["signal"] in ("duration", "metric")]
-    return Situation(
-        overview=client.overview(
-            window=period.window, until=period.until, timeline=False, namespace=namespace
-        ),
-        status=client.cluster.status(),
-        notices=read_notices(console)["notices"],
-        incidents=read_incidents(console),
-        anomalies=anomalies,
-        trends=read_anomaly_trends(console, measured),
-    )
 
 
 def _changes(situation: Situation) -> Element | None:

@@ -72,8 +72,7 @@ class _Request(NamedTuple):
         until = _this_minute() + timedelta(minutes=1) if period.is_live else period.end
         since = until - period.length if period.is_rolling else period.end - period.length
         if self.omits_today:
-            first, last = (day - timedelta(days=1) for day in period.days)
-            whole = TimeRange.of_days(first, last, period.zone)
+            whole = period.without_today()
             since, until = whole.end - whole.length, whole.end
         return self.filters | {"from": since.isoformat(), "to": until.isoformat()}
 

@@ -1,4 +1,4 @@
-"""Installs the scripts that correct the Back button, dim outdated charts and preload Plotly."""
+"""Installs the scripts that correct the Back button, dim outdated charts and preload bundles."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Final
 
 import streamlit as st
 
+from app.console.bundles import bundle_url
 from app.console.chart import plotly_url
 
 _VIEW: Final = Path(__file__).parent / "scripts_view"
@@ -20,4 +21,4 @@ _scripts = st.components.v2.component(
 
 def install_browser_scripts() -> None:
     """Install the scripts. They take effect once per tab; later calls do nothing."""
-    _scripts(data={"preload": [plotly_url()]}, key="scripts")
+    _scripts(data={"preload": [bundle_url("table"), plotly_url()]}, key="scripts")

@@ -168,6 +168,11 @@ class TimeRange:
         """Return the range as of now, for a fragment that is redrawn without its page."""
         return TimeRange.parse(**self.params, zone=self.zone)
 
+    def without_today(self) -> TimeRange:
+        """Return as many whole days as a rolling range has, ending at the last midnight."""
+        first, last = (day - timedelta(days=1) for day in self.days)
+        return TimeRange.of_days(first, last, self.zone)
+
     def label(self, zone: str) -> str:
         """Describe the range, as in "Last 24 hours"."""
         if self.preset:

@@ -32,6 +32,7 @@ from app.features.explore.schemas import (
     SelectionRequest,
     Trends,
 )
+from app.features.explore.trend_cache import TrendCache
 from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.streaming import run_in_own_thread
@@ -88,11 +89,15 @@ async def list_job_trends(request: Request) -> Reply[JobTrends]:
     "/anomalies", responses=errors(400, 503), openapi_extra=json_body(AnomalyTrendsRequest)
 )
 async def list_anomaly_trends(request: Request) -> Reply[Trends]:
-    """Summarize the measure of each anomaly over time. One without a measure is left out."""
+    """Summarize the measure of each anomaly over time. One without a measure is left out.
+
+    The runs of the last minute may be missing.
+    """
     services, body = services_of(request), await read_model(request, AnomalyTrendsRequest)
     zone, run = find_zone(body.zone).name, partial(_run, services, None)
     await wait_for_export(request)
-    find = partial(anomaly_trends, run, body.ids, services.clock.now_us() + 1, zone)
+    compute = partial(anomaly_trends, run, now_us=services.clock.now_us() + 1, zone=zone)
+    find = partial(services.context.get(TrendCache).get, services, body.ids, zone, compute)
     return answer({"trends": msgspec.to_builtins(await run_in_own_thread(find))})
 
 

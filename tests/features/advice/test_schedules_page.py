@@ -64,7 +64,7 @@ def test_a_warmed_plan_is_reused_until_a_job_changes(pages, monkeypatch):
     create_crowd(pages)
     made, make = [], plan_api._make_plan
     monkeypatch.setattr(plan_api, "_make_plan", lambda *given: made.append(1) or make(*given))
-    send_first_requests(pages.client, "")
+    send_first_requests(pages.client, "", "UTC")
     assert len(made) == 1
     assert_rendered(pages.open("advice.schedules"))
     assert len(made) == 1

@@ -1,6 +1,4 @@
 // Installs the other scripts of this folder once per tab, and loads bundles before they are needed.
-const PRELOAD_AFTER_MS = 1500
-
 export default function ({ data }) {
   if (window.chronosScripts) return
   window.chronosScripts = true
@@ -8,6 +6,6 @@ export default function ({ data }) {
   markWaiting()
   const whenIdle = window.requestIdleCallback ?? setTimeout
   for (const script of data.preload) {
-    setTimeout(() => whenIdle(() => import(new URL(script, location.origin))), PRELOAD_AFTER_MS)
+    whenIdle(() => import(new URL(script, location.origin)))
   }
 }
